@@ -33,7 +33,7 @@ use winstorm_scenario::{AssumptionKind, Plan, Plugins, load_sweep, parse_interva
 #[derive(Args, Debug)]
 #[command(
     after_help = "Exit codes: 0 the table was made, whatever it says; 1 --fail-if applies; 5 it may \
-                        apply, as a caveat explains; 2 usage or scenario error; 4 internal or system \
+                        apply, as the summary explains; 2 usage or scenario error; 4 internal or system \
                         error; 130 or 143 interrupted.\n\n\
                         `compare BASE NEW` shows which rows got worse between two output folders."
 )]
@@ -49,10 +49,11 @@ pub(crate) struct SurviveArguments {
     #[arg(long, value_name = "KINDS", value_enum, value_delimiter = ',')]
     weigh: Vec<Kind>,
     /// Run every case, instead of letting one of several idle nodes with the same role stand for the others.
+    /// Also wait for records and leases to expire, however long that run takes.
     #[arg(long)]
     exhaustive: bool,
-    /// Exit with code 1 if some case is `not-survived`. With a limit such as `'outage>2min'`, also if an
-    /// outage is longer.
+    /// Exit with code 1 if some case is `not-survived`, as one with a split brain is. With a limit such as
+    /// `'outage>2min'`, also if a longer outage is found, which includes the ends of the scenario's ranges.
     #[arg(long, value_name = "CONDITION", value_parser = parse_limit)]
     fail_if: Option<Limit>,
     /// Exempt a known risk from --fail-if, by its title in the table, such as `'router core'`.
@@ -81,7 +82,7 @@ enum Kind {
     Guesses,
     /// The owners of the groups and of the witness at the start.
     Owners,
-    /// The next owner of a group, the age of cached names, and other seeds.
+    /// The next owner of a group, the age of cached names, the ends of ranges, and other seeds.
     Chance,
     /// Nothing: each case is run once.
     None,

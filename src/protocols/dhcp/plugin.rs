@@ -1,6 +1,6 @@
 //! Declares the DHCP plugin.
 
-use crate::explain::{causes, packets, state, trace};
+use crate::explain::{causes, packets, resilience, state, trace};
 use crate::history::{invariants, metrics, recorder};
 use crate::host::events;
 use crate::keys::{keywords, setup};
@@ -48,6 +48,7 @@ const DHCP: Plugin = Plugin {
         state: state::state,
         lane: state::lane,
         topology: state::topology,
+        resilience: resilience::resilience,
         approximations: setup::approximations,
         ..Reporting::EMPTY
     },

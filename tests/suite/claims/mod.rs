@@ -6,6 +6,8 @@
 //! | a verdict or figure without a caveat | another owner, seed or guess that changes it |
 //! | a remedy cures | a cured case that is still fatal, or harm that is not among the effects |
 //! | replication goes on, or stops | a name that is registered after the failure; see [`replication`] |
+//! | a loss for good is survived | the same loss in a run that outlasts every record and lease; see [`expiry`] |
+//! | the longest outage that was found | a plain run beyond a limit that is stated or passed; see [`longest`] |
 //! | a lost race is no certain hour | a pause or cut that costs a `retry_period` without a caveat; see [`takeover`] |
 //! | an estimate of minutes a year | a plain run of a long random history; see [`estimate`] |
 //!
@@ -13,6 +15,8 @@
 //! errors. [`campaign`](crate::support::campaign) says how to select the networks.
 
 mod estimate;
+mod expiry;
+mod longest;
 mod network;
 mod replication;
 mod takeover;

@@ -4,6 +4,8 @@ mod cases;
 mod clients;
 mod command;
 mod estimate;
+mod expiry;
+mod integrity;
 mod replication;
 mod usual_designs;
 
@@ -237,7 +239,8 @@ fn nothing_survives_without_a_caveat_if_it_is_not_all_simulated() {
         assert_contains(&case["caveats"].to_string(), &["Storage Spaces Direct"]);
     }
     let page = here.read("out/case-survive/report.html");
-    assert_contains(&page, &[">survives [1]<", ">ok*<"]);
+    // The first caveat is about a guess with which a split brain would occur.
+    assert_contains(&page, &[">survives [2]<", ">ok*<"]);
     assert!(!page.contains(">survives<") && !page.contains(">ok<"));
 }
 

@@ -36,6 +36,13 @@ pub struct Resilience {
     pub clients_fail_late: bool,
     /// The longest time for which caches keep the address of a service.
     pub cache_time: SimDuration,
+    /// What expires unless it is renewed. A failure that disturbs the renewal is followed until then.
+    pub lifetime: Option<Lifetime>,
+    /// Returns the edits that thin out this plugin's workloads for a run that goes on for the given time
+    /// after a failure. The workloads must still show what is lost for good.
+    pub sparse_workloads: Option<fn(&Plan, SimDuration) -> Vec<Edit>>,
+    /// The names of the invariants whose violation means that confirmed data is lost.
+    pub data_invariants: &'static [&'static str],
     /// The steps, as keys and values in TOML, that empty the name caches on which the [users](Plan::users)
     /// rely. They come just before a failure, so that no long TTL hides it.
     pub cache_flushes: Vec<String>,
@@ -71,6 +78,19 @@ pub struct Resilience {
     /// Codes of [causes](crate::metrics::Cause::code), each with one sentence that names no host or time.
     /// Of several causes of one outage, the one that is listed first is its reason.
     pub reasons: &'static [(&'static str, &'static str)],
+}
+
+/// Records, leases or cache entries that outlast a failure, and then expire.
+#[derive(Clone)]
+pub struct Lifetime {
+    /// The longest time from a failure until the last of them has expired.
+    pub time: SimDuration,
+    /// The hosts with which they are renewed.
+    pub servers: Vec<HostId>,
+    /// The hosts that may have to reach those servers.
+    pub clients: Vec<HostId>,
+    /// Returns whether two nodes renew the names of a service with the same servers.
+    pub renew_alike: fn(&Plan, HostId, HostId) -> bool,
 }
 
 /// Returns the procedures that might bring some of the given services back in the given world, the least

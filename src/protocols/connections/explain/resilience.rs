@@ -16,7 +16,7 @@ const TIMEOUTS_MAX: SimDuration = SimDuration::from_mins(20);
 
 /// Returns what the workloads of `plan` contribute to its survival table.
 pub(crate) fn resilience(plan: &Plan) -> Resilience {
-    let mut all = Resilience::default();
+    let mut all = Resilience { sparse_workloads: Some(sparse_requests), ..Resilience::default() };
     let mut without_option = Vec::new();
     for workload in workloads(plan) {
         let usage = workload.usage;
@@ -58,6 +58,16 @@ pub(crate) fn resilience(plan: &Plan) -> Resilience {
         });
     }
     all
+}
+
+/// See [`Resilience::sparse_workloads`].
+fn sparse_requests(plan: &Plan, length: SimDuration) -> Vec<Edit> {
+    const REQUESTS: u64 = 1_000;
+    let every = SimDuration::from_secs(length.secs() / REQUESTS);
+    let frequent = workloads(plan).iter().filter(|workload| workload.usage.every < every);
+    frequent
+        .map(|workload| Edit::set(path(workload, ConnectionsKeys::EVERY), every.to_exact_string()))
+        .collect()
 }
 
 /// Returns the step in which the hosts of `workload` look up its server, as their programs do.

@@ -22,8 +22,9 @@ const GUESSES_MAX: usize = 8;
 /// Appends the first screen. `picture` is the map as SVG.
 pub(super) fn append(out: &mut Document, table: &SurvivalTable, picture: Option<&str>) {
     let estimates = table.availability.iter().take(SHOWN_MAX).map(estimate::statement);
+    let pairs = Vec::from_iter(text::about_pairs(table));
     for statement in
-        [text::about_start(table), text::about_singles(table), estimates.collect()].concat()
+        [text::about_start(table), text::about_singles(table), pairs, estimates.collect()].concat()
     {
         out.headline(capitalize(&statement));
     }
@@ -79,9 +80,11 @@ fn risks(table: &SurvivalTable) -> Vec<String> {
     }
     for (index, row) in table.rows.iter().enumerate().filter(|_| table.availability.is_empty()) {
         let CaseResult { case, outcome, .. } = row.first();
-        let figures = match outcome.longest_outage() {
-            Outage::Endless => outcome.verdict.words().into(),
-            outage @ Outage::Ended { .. } => format!("an outage of {outage}"),
+        let figures = match row.worst_figures().longest_found() {
+            _ if outcome.verdict != Survival::Survives => outcome.verdict.words().into(),
+            outage @ (Outage::Ended { .. } | Outage::Endless) => {
+                format!("an outage of {outage}, the longest that was found")
+            }
             Outage::None | Outage::NotMeasured | Outage::HostsLost => continue,
         };
         if !outcome.is_outside {
@@ -108,7 +111,10 @@ fn remedy_for(index: usize, table: &SurvivalTable) -> String {
 fn reasons(row: &SurvivalRow) -> Vec<String> {
     let outcome = &row.first().outcome;
     let mut sentences = Vec::from_iter(outcome.reason.as_ref().map(|reason| reason.brief.clone()));
-    if !outcome.replication_gaps.is_empty() {
+    if outcome.verdict == Survival::SplitBrain {
+        sentences.insert(0, "A group runs on two nodes at once for a while.".into());
+    }
+    if !outcome.replication_gaps.is_empty() || outcome.verdict == Survival::NamesAreLost {
         sentences.extend(outcome.losses.first().map(|clause| capitalize(clause) + "."));
     }
     // The cluster's own trouble is then not the only one, and a remedy for it would not suffice.

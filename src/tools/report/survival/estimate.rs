@@ -244,7 +244,7 @@ pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits:
             answer.at_best.map(|result| format!("; at best {result}")).unwrap_or_default();
         let mut text = match (answer.verdict, answer.outage) {
             (Survival::Survives, Outage::None) => "No outage".into(),
-            (Survival::Survives, outage) => format!("An outage of up to {outage}"),
+            (Survival::Survives, outage) => format!("The longest outage found is {outage}"),
             (Survival::StaysDown, _) => "Clients are out until it is back".into(),
             (verdict, _) => format!("Not survived: {}", verdict.words()),
         };
@@ -254,6 +254,11 @@ pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits:
         let (word, paint) = match (answer.verdict, answer.on_return) {
             (Survival::Survives, Outage::Endless) => {
                 text += " But when the node returns, clients go out and stay out.";
+                ("no", Paint::Bad)
+            }
+            (Survival::Survives, _) if answer.is_split_on_return => {
+                text +=
+                    " But when the node returns, a group runs on two nodes at once (split brain).";
                 ("no", Paint::Bad)
             }
             (Survival::Survives, on_return) => {

@@ -12,7 +12,8 @@ use winstorm_explore::studies::results::survival::{
 /// The outcomes by the indices of their first and second failure.
 type Cells<'a> = SortedMap<(usize, usize), &'a Outcome>;
 
-const LEGEND: &str = "A time is the longest outage, and \"ok\" means none. \"op\" needs an operator, \
+const LEGEND: &str = "A time is the longest outage that was found, and \"ok\" means none. \
+    \"split\" is a split brain, \"op\" needs an operator, \
     \"new\" means that new connections fail, \"names\" that names are lost, \"repl\" that replication stops, \
     \"out\" that clients stay out, and \"down\" stays down. A case with * has a caveat, which its row \
     gives. An empty cell was not tried, because one failure includes the other, or the first has already \
@@ -70,6 +71,7 @@ fn cell(outcome: &Outcome) -> Text {
     let mut text = match (outcome.verdict, outcome.longest_outage()) {
         (Survival::Survives, Outage::None) => "ok".into(),
         (Survival::Survives, outage) => outage.to_string(),
+        (Survival::SplitBrain, _) => "split".into(),
         (Survival::NewConnectionsFail, _) => "new".into(),
         (Survival::NamesAreLost, _) => "names".into(),
         (Survival::ReplicationStops, _) => "repl".into(),

@@ -68,7 +68,7 @@ impl SurvivalReport {
     pub fn describe_row(&self, index: usize) -> (String, Vec<String>) {
         let table = &self.table;
         let CaseResult { case, outcome, .. } = table.rows[index].first();
-        let outages = text::cells(table, outcome)
+        let outages = text::cells(table, &table.rows[index])
             .into_iter()
             .map(|(title, outage)| format!("{title}: {outage}"));
         let mut lines = vec![Vec::from_iter(outages).join(", ")];

@@ -26,6 +26,8 @@ const DETAILS_MAX: usize = 3;
 const PAIR_ROWS_MAX: usize = 3;
 /// The number of further cases that a row of pairs names, except on a page.
 const LIKE_CASES_MAX: usize = 2;
+/// The entry for lost data that has no span.
+const SOME: &str = "some";
 
 /// Returns the whole document for a terminal.
 pub(super) fn summary(report: &SurvivalReport, limits: Limits) -> Document {
@@ -168,10 +170,7 @@ fn conclusions(table: &SurvivalTable) -> Vec<String> {
         let (title, minutes) = (risk_title(risk, table), minutes(risk.minutes_per_year));
         statements.push(format!("the largest risk: {title}; {minutes} a year"));
     }
-    // Most pairs are far too rare to matter, which only an estimate can tell.
-    if table.availability.is_empty() {
-        statements.extend(about_pairs(table));
-    }
+    statements.extend(about_pairs(table));
     statements
 }
 
@@ -188,13 +187,19 @@ pub(super) fn about_start(table: &SurvivalTable) -> Vec<String> {
     statements
 }
 
-fn about_pairs(table: &SurvivalTable) -> Option<String> {
+/// Counts the pairs that are not survived, if pairs were tried.
+pub(super) fn about_pairs(table: &SurvivalTable) -> Option<String> {
     let worse = Vec::from_iter(cases_in(table, Section::WorsePairs));
     let pairs = worse.len() + cases_in(table, Section::OtherPairs).count();
     let fatal = grouped(worse.iter().filter(|result| is_fatal(result)).count() as u64);
+    let others =
+        match cases_in(table, Section::OtherPairs).filter(|result| is_fatal(result)).count() {
+            0 => String::new(),
+            count => format!("; not survived either: {}", pluralize(count as u64, "other pair")),
+        };
     (pairs > 0).then(|| {
         format!(
-            "worse than either failure alone: {} of {}, of which {fatal} not survived",
+            "worse than either failure alone: {} of {}, of which {fatal} not survived{others}",
             grouped(worse.len() as u64),
             pluralize(pairs as u64, "pair"),
         )
@@ -238,14 +243,19 @@ pub(super) fn about_singles(table: &SurvivalTable) -> Vec<String> {
             _ => format!("{subject} survives {}: {}", count(&survived), survived_where(|_| true)),
         });
     }
-    if let Some(worst) = survived.iter().rev().max_by_key(|result| result.outcome.longest_outage())
-        && let outage @ Outage::Ended { .. } = worst.outcome.longest_outage()
-        && table.subject.is_some()
-    {
-        statements.push(format!("clients are then out for up to {outage} ({})", title(worst)));
+    if table.subject.is_some() {
+        statements.extend(about_longest_outage(&survived, table));
     }
     if !lost.is_empty() {
         statements.push(format!("not survived: {} of {all} ({})", lost.len(), named(&lost)));
+    }
+    let mut split = lost.clone();
+    split.retain(|result| result.outcome.verdict == Survival::SplitBrain);
+    if !split.is_empty() {
+        statements.push(format!(
+            "of these, the clients come back, but after a split brain: {}",
+            named(&split)
+        ));
     }
     if !doubtful.is_empty() {
         statements.push(format!("may not be survived, as the caveats explain: {doubtful}"));
@@ -267,12 +277,35 @@ pub(super) fn about_singles(table: &SurvivalTable) -> Vec<String> {
     statements
 }
 
+/// States the longest outage that was found for the failures that are `survived`.
+fn about_longest_outage(survived: &[&CaseResult], table: &SurvivalTable) -> Option<String> {
+    let longest_by = |figure: fn(&Outcome) -> Outage| {
+        let worst = survived.iter().rev().max_by_key(|result| figure(&result.outcome))?;
+        Some((figure(&worst.outcome), &table.failures[worst.case.first()].title))
+    };
+    let (longest, title) = longest_by(Outcome::longest_found)?;
+    let (in_doubt, doubtful) =
+        longest_by(|outcome| outcome.longest_in_doubt.unwrap_or(Outage::None))?;
+    let mut figures = Vec::new();
+    if longest > Outage::None {
+        figures.push(format!("{longest} ({title})"));
+    }
+    if in_doubt > longest && in_doubt > Outage::None && in_doubt.to_string() != longest.to_string()
+    {
+        figures.push(format!("{in_doubt} with another guess or owner ({doubtful})"));
+    }
+    (!figures.is_empty())
+        .then(|| format!("the longest outage found among these: {}", figures.join(", or ")))
+}
+
 /// Names the best remedy and the harm that it does, or says that a cluster needs none.
 pub(super) fn about_best_remedy(table: &SurvivalTable) -> Option<String> {
     let own = || cases_in(table, Section::Singles).filter(|result| !result.outcome.is_outside);
     let Some(best) = table.advice.first() else {
         let is_sound = |CaseResult { outcome, .. }: &CaseResult| {
-            !outcome.is_doubtful() && outcome.longest_outage() <= Outage::of(BRIEF_OUTAGE_MAX)
+            outcome.verdict == Survival::Survives
+                && !outcome.is_doubtful()
+                && outcome.longest_found() <= Outage::of(BRIEF_OUTAGE_MAX)
         };
         let subject = table.subject.as_ref()?;
         let is_sound = about_start(table).is_empty() && own().all(is_sound);
@@ -381,6 +414,11 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
              operator's, to within a second. The writers are the group's clients or, if it names none, \
              beside its primary."
         ));
+        if table.cases().any(|(_, result)| result.outcome.has_lost_changes) {
+            sentences.push(format!(
+                "\"{SOME}\" is a loss that has no span. The row's caveat names the violated invariant."
+            ));
+        }
     }
     if !table.availability.is_empty() {
         let estimate = "\"min/year\" is the estimate for all cases of a row, in which parts are repaired and \
@@ -394,7 +432,8 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
     }
     if of_kind(ColumnKind::Lookups).next().is_some() {
         let limits = "A lookup succeeds even if the host that it finds is out of reach, and a name that no \
-                      host asks for in that time is not missed.";
+                      host asks for is not missed. A failure that disturbs a renewal is followed until \
+                      records, leases and caches have expired.";
         sentences.push(limits.into());
     }
     if of_kind(ColumnKind::NewConnections).next().is_some() {
@@ -413,9 +452,10 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
     sentences
 }
 
-/// Returns the heading and the outage of each printed column. All services share one, as do all new
+/// Returns the heading and the figure of each printed column. All services share one, as do all new
 /// connections.
-pub(super) fn cells<'a>(table: &'a SurvivalTable, outcome: &Outcome) -> Vec<(&'a str, Outage)> {
+pub(super) fn cells<'a>(table: &'a SurvivalTable, row: &SurvivalRow) -> Vec<(&'a str, String)> {
+    let outcome = row.worst_figures();
     let mut cells: Vec<(&str, Outage)> = Vec::new();
     let mut previous = None;
     for (column, &outage) in table.columns.iter().zip(&outcome.outages) {
@@ -434,8 +474,14 @@ pub(super) fn cells<'a>(table: &'a SurvivalTable, outcome: &Outcome) -> Vec<(&'a
         }
         previous = shared;
     }
+    let mut cells =
+        Vec::from_iter(cells.into_iter().map(|(title, outage)| (title, outage.to_string())));
     if measures_lost_data(table) {
-        cells.push((LOST_DATA, outcome.lost_data()));
+        let has_no_span = outcome.has_lost_changes && outcome.lost_data() <= Outage::None;
+        cells.push((
+            LOST_DATA,
+            if has_no_span { SOME.into() } else { outcome.lost_data().to_string() },
+        ));
     }
     cells
 }
@@ -446,7 +492,7 @@ fn measures_lost_data(table: &SurvivalTable) -> bool {
 
 /// Returns the lines below `row`.
 pub(super) fn notes(table: &SurvivalTable, row: &SurvivalRow, limits: Limits) -> Vec<String> {
-    let outcome = &row.first().outcome;
+    let outcome = &row.worst_figures();
     let mut notes = Vec::from_iter(outcome.reason.iter().map(|reason| reason.brief.clone()));
     let shown = if limits.verbose { usize::MAX } else { DETAILS_MAX };
     notes.extend(outcome.losses.iter().take(shown).cloned());
@@ -457,7 +503,9 @@ pub(super) fn notes(table: &SurvivalTable, row: &SurvivalRow, limits: Limits) ->
         let mut note = format!("operator: {}", outcome.operator.join(", then "));
         for (column, outage) in table.columns.iter().zip(&outcome.outages) {
             if let (ColumnKind::AfterOperator, Outage::Ended { .. }) = (column.kind, outage) {
-                note += &format!("; clients are back up to {outage} after the first step");
+                note += &format!(
+                    "; clients were back {outage} after the first step in the worst case found"
+                );
             }
         }
         notes.push(note);
@@ -550,9 +598,8 @@ impl<'a> RowWriter<'a> {
     /// Appends the first `shown` rows that are `wanted`.
     fn append(&mut self, out: &mut Document, wanted: impl Fn(&SurvivalRow) -> bool, shown: usize) {
         let table = self.table;
-        let headings = Vec::from_iter(
-            cells(table, &table.rows[0].first().outcome).into_iter().map(|(title, _)| title),
-        );
+        let headings =
+            Vec::from_iter(cells(table, &table.rows[0]).into_iter().map(|(title, _)| title));
         let mut columns = Column::all(&["row", "failure", "result"], &headings);
         columns.push(Column::number("min/year"));
         if self.limits.is_page {
@@ -579,8 +626,7 @@ impl<'a> RowWriter<'a> {
             case.title(&self.table.failures),
             verdict_paint(outcome.verdict).text(result)
         ];
-        line =
-            line.and(cells(self.table, outcome).into_iter().map(|(_, outage)| outage.to_string()));
+        line = line.and(cells(self.table, row).into_iter().map(|(_, figure)| figure));
         line = line.and([match &row.risk {
             Some(risk) => figure(risk.minutes_per_year),
             None if self.table.availability.is_empty() => String::new(),

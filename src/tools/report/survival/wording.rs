@@ -25,7 +25,8 @@ pub(super) fn verdict_paint(verdict: Survival) -> Paint {
     match verdict {
         Survival::Survives => Paint::Good,
         Survival::NewConnectionsFail | Survival::NeedsOperator => Paint::Open,
-        Survival::NamesAreLost
+        Survival::SplitBrain
+        | Survival::NamesAreLost
         | Survival::ReplicationStops
         | Survival::ClientsStayOut
         | Survival::StaysDown => Paint::Bad,

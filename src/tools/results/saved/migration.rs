@@ -94,6 +94,15 @@ fn migrate_table(table: &mut Value) {
     for row in items(table, "rows") {
         for case in items(row, "cases") {
             add(case, "is_outside", false.into());
+            // Only the caveats told of a split brain, and of data that was lost without a span.
+            let caveats = case["caveats"].to_string();
+            if case["verdict"] == "survives" && caveats.contains("for a while (split brain).") {
+                case["verdict"] = "split-brain".into();
+            }
+            let has_lost_changes = ["`nothing-committed-lost`", "`no-confirmed-commit-lost`"]
+                .iter()
+                .any(|invariant| caveats.contains(invariant));
+            add(case, "has_lost_changes", has_lost_changes.into());
         }
     }
 }

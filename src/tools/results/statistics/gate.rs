@@ -10,7 +10,8 @@ use winstorm_scenario::metrics::{CaveatKind, Verdict};
 /// The verdict of `--fail-if` on a table.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SurvivalGate {
-    /// Inconclusive if only a caveat says that a case may break the limit, or if something is out anyway.
+    /// Inconclusive if only a caveat says that a case may break the limit, if something is out anyway, or
+    /// if the ends of a range were not tried.
     pub verdict: Verdict,
     /// A clause that names those cases.
     pub statement: String,
@@ -33,8 +34,8 @@ impl SurvivalGate {
             let title = result.case.title(&table.failures);
             match breach(&result.outcome, outage_max) {
                 Some(Breach::Certain) => failed.push(title),
-                Some(Breach::CanTake(longest)) => {
-                    failed.push(format!("{title}, which can take {longest}"))
+                Some(Breach::Took(longest)) => {
+                    failed.push(format!("{title}, which took {longest}"))
                 }
                 Some(Breach::Possible) => doubtful.push(title),
                 None => {}
@@ -47,6 +48,15 @@ impl SurvivalGate {
             (Verdict::Inconclusive, format!("--fail-if may apply to {}", abbreviate_list(doubtful)))
         } else if !table.already_out.is_empty() {
             (Verdict::Inconclusive, "--fail-if cannot judge what is out without a failure".into())
+        } else if outage_max.is_some() && !table.untried_ranges.is_empty() {
+            let ranges =
+                abbreviate_list(table.untried_ranges.iter().map(|path| format!("`{path}`")));
+            (
+                Verdict::Inconclusive,
+                format!(
+                    "--fail-if may apply at the ends of {ranges}, which `--weigh chance` tries"
+                ),
+            )
         } else {
             (Verdict::Pass, format!("--fail-if applies to no case{exceptions}"))
         };
@@ -56,25 +66,25 @@ impl SurvivalGate {
 
 /// How a case breaks the limit.
 enum Breach {
-    /// The outcome that the table shows breaks it.
+    /// The case is not survived, or shows a bug.
     Certain,
-    /// Only [`Outcome::longest_otherwise`] breaks it.
-    CanTake(Outage),
+    /// The case is survived, but its longest outage that was found breaks it.
+    Took(Outage),
     /// A caveat says that the case may break it.
     Possible,
 }
 
 fn breach(outcome: &Outcome, outage_max: Option<SimDuration>) -> Option<Breach> {
     let exceeds_limit = |outage| outage_max.is_some_and(|limit| outage > Outage::of(limit));
-    let shown = outcome.longest_outage();
-    if outcome.verdict != Survival::Survives || outcome.has_bug || exceeds_limit(shown) {
+    if outcome.verdict != Survival::Survives || outcome.has_bug {
         return Some(Breach::Certain);
     }
-    let longest = shown.max(outcome.longest_otherwise.unwrap_or(Outage::None));
+    let longest = outcome.longest_found();
     if exceeds_limit(longest) {
-        return Some(Breach::CanTake(longest));
+        return Some(Breach::Took(longest));
     }
     let may_be_longer = outcome.caveats.iter().any(|caveat| caveat.kind == CaveatKind::WorseFigure);
-    let may_exceed_limit = outage_max.is_some() && may_be_longer;
+    let may_exceed_limit = outage_max.is_some() && may_be_longer
+        || outcome.longest_in_doubt.is_some_and(exceeds_limit);
     (outcome.is_doubtful() || may_exceed_limit).then_some(Breach::Possible)
 }

@@ -461,8 +461,9 @@ fn moving_the_witness_does_not_change_which_clients_count() {
     for scenario in [in_cloud, &in_site, &without_sites] {
         let table = Table::of(&with_scenario(scenario), "case.toml --weigh none");
         let effects = table.effects("move the witness to a third site").join("\n");
+        // The clients come back, but the node that is cut off goes on for a while, which is a split brain.
         assert!(
-            effects.contains("cures: router first") && !effects.contains("breaks"),
+            effects.contains("eases: router first") && !effects.contains("breaks"),
             "{effects}"
         );
     }

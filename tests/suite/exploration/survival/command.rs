@@ -115,7 +115,7 @@ fn a_limit_holds_for_every_owner_however_small_the_difference() {
     let command =
         "survive case.toml --fail-if outage>75s --accept cluster~network~lan --accept subnet~lan";
     here.run(0, &format!("{command} --weigh none"));
-    assert_contains(&here.run(1, &format!("{command} --weigh owners")).stdout, &["which can take"]);
+    assert_contains(&here.run(1, &format!("{command} --weigh owners")).stdout, &["which took"]);
 }
 
 #[test]

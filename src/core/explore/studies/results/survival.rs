@@ -49,6 +49,9 @@ pub struct SurvivalTable {
     pub availability: Vec<Availability>,
     /// What the estimate rests on. `None` without pairs, a cluster and the table `reliability`.
     pub basis: Option<Basis>,
+    /// The paths of the scenario's ranges whose ends were not tried, because chance was not weighed.
+    #[serde(default)]
+    pub untried_ranges: Vec<String>,
     /// The remedies with a net gain, the best first.
     pub advice: Vec<Advice>,
     /// The other remedies that were tried.
@@ -173,6 +176,8 @@ pub struct PatchAnswer<'a> {
     pub outage: Outage,
     /// The outage when the node returns, such as that of a failback.
     pub on_return: Outage,
+    /// See [`Return::is_split`].
+    pub is_split_on_return: bool,
     /// See [`Return::caveats`].
     pub caveats_on_return: &'a [String],
     /// See [`Outcome::at_best`].
@@ -211,11 +216,16 @@ pub struct CaseResult {
 pub struct Outcome {
     /// The verdict on what fares worst.
     pub verdict: Survival,
-    /// The longest outage in each column. Only [`ColumnKind::AfterOperator`] has the help of an operator.
+    /// The longest outage that was found in each column, with any owner or luck. Only
+    /// [`ColumnKind::AfterOperator`] has the help of an operator.
     pub outages: Vec<Outage>,
     /// The span of the confirmed writes that the worst service loses, including by the operator's failover.
     /// `None` if no service has replicas, or if one of them stays down and nothing is known to be lost.
+    /// In a table, it is `None` instead of zero if `has_lost_changes` is set.
     pub lost_data_ns: Option<u64>,
+    /// Whether an invariant about lost data is violated. Such a loss need not have a span.
+    #[serde(default)]
+    pub has_lost_changes: bool,
     /// The number of hosts that lose a name for good.
     pub hosts_without_names: u64,
     /// The servers between which new names no longer travel, the smallest group first.
@@ -237,8 +247,11 @@ pub struct Outcome {
     pub worst_if: Vec<Variation>,
     /// The result with the best owner or luck, such as `no outage if b runs sales`, if that is better.
     pub at_best: Option<String>,
-    /// The longest outage with any other owner or luck. It may exceed `outages` by less than is material.
+    /// The longest outage with any other owner or luck. In a table of 0.3.0, it may exceed `outages`.
     pub longest_otherwise: Option<Outage>,
+    /// The longest outage that ends with a wrong guess, or with an owner for which the row does not speak.
+    #[serde(default)]
+    pub longest_in_doubt: Option<Outage>,
     /// The reservations about this outcome.
     pub caveats: Vec<RowCaveat>,
     /// Whether an invariant was violated for which the real product is not known to be to blame.
@@ -270,6 +283,8 @@ pub enum Survival {
     /// Everything comes back by itself.
     #[default]
     Survives,
+    /// Everything comes back by itself, but a service has run on two nodes at once.
+    SplitBrain,
     /// Open connections go on or come back, but some programs cannot make a new one.
     NewConnectionsFail,
     /// Some hosts lose a name for good.
@@ -382,7 +397,7 @@ impl SurvivalTable {
         let left_out = self.basis.as_ref().map_or(&[][..], |basis| &basis.left_out);
         let is_missing = |(_, result): &(usize, &CaseResult)| {
             matches!(result.case, Case::Alone { first } if left_out.contains(&first))
-                && result.outcome.verdict != Survival::Survives
+                && result.outcome.verdict > Survival::SplitBrain
         };
         self.cases().filter(is_missing).count()
     }
@@ -422,13 +437,14 @@ impl SurvivalTable {
                     .find(|own| own.part == self.failures[first].title);
                 let answer = PatchAnswer {
                     on_return: own.map_or(Outage::NotMeasured, |own| own.outage),
+                    is_split_on_return: own.is_some_and(|own| own.is_split),
                     caveats_on_return: own.map_or(&[], |own| &own.caveats),
                     node: &self.failures[first].name,
                     needs_failover: self.failures[first].needs_failover,
                     row,
                     verdict: outcome.verdict,
                     is_doubtful: outcome.is_doubtful(),
-                    outage: outcome.longest_outage(),
+                    outage: outcome.longest_found(),
                     at_best: outcome.at_best.as_deref(),
                     single_points: Vec::new(),
                 };
@@ -618,6 +634,15 @@ impl SurvivalRow {
     pub fn first(&self) -> &CaseResult {
         &self.cases[0]
     }
+
+    /// Returns the outcome of that case, with the worst figures of all the row's cases.
+    pub fn worst_figures(&self) -> Outcome {
+        let mut outcome = self.first().outcome.clone();
+        for other in &self.cases {
+            outcome.raise_to(&other.outcome);
+        }
+        outcome
+    }
 }
 
 impl Survival {
@@ -625,7 +650,12 @@ impl Survival {
     pub(crate) fn of(outages: &[Outage], columns: &[Column]) -> Survival {
         assert_eq!(outages.len(), columns.len());
         let endless = columns.iter().zip(outages).filter(|&(_, &outage)| outage == Outage::Endless);
-        let verdicts = endless.map(|(column, _)| match column.kind {
+        endless.map(|(column, _)| Survival::without_end_in(column.kind)).max().unwrap_or_default()
+    }
+
+    /// Returns the verdict on an outage that does not end, in a column of this `kind`.
+    pub(crate) fn without_end_in(kind: ColumnKind) -> Survival {
+        match kind {
             ColumnKind::Service | ColumnKind::AfterOperator => Survival::StaysDown,
             ColumnKind::OpenConnections | ColumnKind::OtherServices | ColumnKind::NewLeases => {
                 Survival::ClientsStayOut
@@ -633,14 +663,14 @@ impl Survival {
             ColumnKind::Lookups => Survival::NamesAreLost,
             ColumnKind::Replication => Survival::ReplicationStops,
             ColumnKind::NewConnections => Survival::NewConnectionsFail,
-        });
-        verdicts.max().unwrap_or_default()
+        }
     }
 
     /// Returns the verdict as reports state it.
     pub fn words(self) -> &'static str {
         match self {
             Survival::Survives => "survives",
+            Survival::SplitBrain => "split brain",
             Survival::NewConnectionsFail => "new connections fail",
             Survival::NamesAreLost => "names are lost",
             Survival::ReplicationStops => "replication stops",
@@ -664,6 +694,23 @@ impl Outcome {
     /// Returns the longest of all outages.
     pub fn longest_outage(&self) -> Outage {
         self.outages.iter().copied().max().unwrap_or(Outage::None)
+    }
+
+    /// Returns the longest outage that was found with any owner or luck.
+    pub fn longest_found(&self) -> Outage {
+        self.longest_outage().max(self.longest_otherwise.unwrap_or(Outage::NotMeasured))
+    }
+
+    /// Raises each figure to that of `other`, where an outage that ends or a loss of data is greater there.
+    pub fn raise_to(&mut self, other: &Outcome) {
+        for (own, &other) in self.outages.iter_mut().zip(&other.outages) {
+            if *own >= Outage::None && matches!(other, Outage::Ended { .. }) {
+                *own = other.max(*own);
+            }
+        }
+        self.has_lost_changes |= other.has_lost_changes;
+        let lost = self.lost_data_ns.max(other.lost_data_ns.filter(|&nanos| nanos > 0));
+        self.lost_data_ns = lost.filter(|&nanos| nanos > 0 || !self.has_lost_changes);
     }
 
     /// Returns [`Outcome::lost_data_ns`] as a figure that is printed and compared like an outage.

@@ -4,6 +4,7 @@
 //! settled, and the next stage resumes from a snapshot of that moment. So do new connections and the
 //! operator.
 
+use super::expiry::{Disturbance, Expiry, LongRun};
 use super::exposure::{Absences, clients};
 use super::failures::{PlannedFailure, failures, length_of, step_edits};
 use super::harm::{Reference, repetition, with_lookups};
@@ -69,6 +70,8 @@ pub(super) struct Bench {
     usual_waits: Vec<Outage>,
     /// The latest runs with a first failure, by that failure and the time of the second.
     trunks: Mutex<Vec<((usize, SimTime), Arc<Trunk>)>>,
+    /// The run past all expiry without a failure, or why there is none. It is made when a case needs it.
+    long_run: Mutex<Option<Arc<Result<LongRun, String>>>>,
 }
 
 /// The keys of the steps that all plugins have contributed for the clients; see [`Resilience`].
@@ -88,6 +91,7 @@ pub(super) struct Trunk {
     servers: Vec<Option<HostId>>,
     /// A digest for each idle node. Nodes with equal digests are interchangeable.
     pub roles: SortedMap<HostId, u64>,
+    disturbance: Disturbance,
 }
 
 /// A case that has been run.
@@ -102,11 +106,16 @@ pub(super) struct Trial {
     pub settles_in_ns: u64,
     /// Whether some service has run on two nodes at once.
     is_split: bool,
+    /// Whether `edits` are those of the run past all expiry.
+    pub is_long: bool,
     /// Whether other nodes than those of the case have failed; see [`Bench::with_roles_of`].
     pub is_swapped: bool,
     /// The assumptions that the run has consulted.
     #[serde(skip)]
     pub assumptions: Vec<Assumption>,
+    /// What keeps hosts from renewing, if more could be lost by expiry than the outcome shows.
+    #[serde(skip)]
+    pub disturbance: Option<Disturbance>,
 }
 
 /// A run that is to be followed until it has settled.
@@ -169,6 +178,7 @@ impl Bench {
             usual_servers: replication::at(watched_until, &plan, setting.replication, runner)?,
             usual_waits: Vec::new(),
             trunks: Mutex::default(),
+            long_run: Mutex::default(),
             additions: Additions::to(plan.clone()),
             plan,
             setting,
@@ -204,6 +214,12 @@ impl Bench {
     /// Returns the steps that empty the name caches at the time `at`.
     pub(super) fn cache_flushes(&self, at: SimTime) -> Vec<Edit> {
         self.client_steps.cache_flushes.iter().map(|keys| Edit::step(at, keys)).collect()
+    }
+
+    /// Returns the steps that make the programs connect anew at the time `at`, with empty caches.
+    pub(super) fn reconnections(&self, at: SimTime) -> Vec<Edit> {
+        let ClientSteps { cache_flushes, reconnections, .. } = &self.client_steps;
+        cache_flushes.iter().chain(reconnections).map(|keys| Edit::step(at, keys)).collect()
     }
 
     /// Returns the case of this bench that has the same failures as `case` of `original`, or `None` if
@@ -293,6 +309,63 @@ impl Bench {
         edits
     }
 
+    /// Returns the time of the last failure of `case`.
+    fn second_at(&self, case: Case) -> SimTime {
+        match case {
+            Case::InTurn { second_at_ns, .. } => SimTime(second_at_ns),
+            Case::Alone { .. } | Case::AtOnce { .. } => self.setting.fails_at,
+        }
+    }
+
+    /// Runs `case` until every record, lease and cache entry from before it has expired.
+    pub(super) fn try_expiry(
+        &self,
+        case: Case,
+        is_exhaustive: bool,
+        runner: &TrialRunner<'_>,
+    ) -> Result<Expiry, TrialError> {
+        let mut known = lock(&self.long_run);
+        let long_run = match &*known {
+            Some(long_run) => long_run.clone(),
+            None => known.insert(Arc::new(LongRun::new(self, is_exhaustive, runner)?)).clone(),
+        };
+        drop(known);
+        match &*long_run {
+            Ok(long_run) => {
+                let delay = self.setting.replication_left;
+                let mut edits = self.failures[case.first()].edits(self.setting.fails_at + delay);
+                if let Some(second) = case.second() {
+                    edits.extend(self.failures[second].edits(self.second_at(case) + delay));
+                }
+                long_run.with(&edits, &self.setting, runner)
+            }
+            Err(reason) => Ok(Expiry::NotWatched(reason.clone())),
+        }
+    }
+
+    /// Enters the `expiry` of `case` in its `trial`.
+    pub(super) fn enter_expiry(&self, case: Case, expiry: &Expiry, trial: &mut Trial) {
+        let before = trial.outcome.verdict;
+        expiry.enter(trial, &self.edits, &self.setting);
+        if trial.outcome.verdict > before {
+            trial.outcome.is_outside =
+                case.second().is_none() && self.failures[case.first()].is_foreign;
+        }
+    }
+
+    /// Returns whether expiry could add to what the row of `case` says with `outcome`. Of the many pairs,
+    /// only those are followed that would pass as survived, and a patched node is back long before.
+    fn awaits_expiry(&self, case: Case, outcome: &Outcome) -> bool {
+        let mut columns = self.setting.columns.iter().zip(&outcome.outages);
+        let has_lasting_harm = columns.any(|(column, &outage)| {
+            outage == Outage::Endless
+                && !matches!(column.kind, ColumnKind::Replication | ColumnKind::NewLeases)
+        });
+        !self.failures[case.first()].label.is_patching
+            && (outcome.verdict <= Survival::SplitBrain
+                || case.second().is_none() && !has_lasting_harm)
+    }
+
     /// Runs `case` until it has settled. Then the programs make new connections, hosts ask for new leases,
     /// and an operator acts if a service stays down.
     pub(super) fn try_case(
@@ -330,12 +403,14 @@ impl Bench {
 
         let mut trial = Trial {
             is_split: seen.has_split(),
+            is_long: false,
             is_swapped: false,
             outcome: seen.outcome,
             edits: edits.clone(),
             ended_ns: seen.ended.nanos(),
             settles_in_ns: seen.last_change.since(fails_at).nanos(),
             assumptions: seen.assumptions,
+            disturbance: None,
         };
         replication::enter(&seen.servers, &self.usual_servers, &self.setting, &mut trial.outcome);
         if self.reconnects() {
@@ -357,10 +432,23 @@ impl Bench {
                 self.try_procedure(case, &mut trial, procedure, since, &settled, runner)?;
             }
         }
+        if seen.has_any_split {
+            trial.outcome.verdict = trial.outcome.verdict.max(Survival::SplitBrain);
+        }
+        let mut disturbance = seen.disturbance;
+        disturbance.allow_for(&seen.services, &self.healthy.servers, self);
+        if disturbance.exceeds(&self.healthy.disturbance)
+            && self.awaits_expiry(case, &trial.outcome)
+        {
+            trial.disturbance = Some(disturbance);
+        }
         let mut down = seen.services.iter().filter(|service| service.served_by.is_none());
         trial.outcome.is_outside = case.second().is_none()
             && first.is_foreign
-            && !matches!(trial.outcome.verdict, Survival::Survives | Survival::NeedsOperator)
+            && !matches!(
+                trial.outcome.verdict,
+                Survival::Survives | Survival::SplitBrain | Survival::NeedsOperator
+            )
             && down.all(|service| service.has_stranded_clients);
         trial.edits = [&self.edits[..], &trial.edits].concat();
         Ok(trial)
@@ -374,10 +462,7 @@ impl Bench {
         runner: &TrialRunner<'_>,
     ) -> Result<Vec<Return>, TrialError> {
         let fails_at = self.setting.fails_at;
-        let second_at = match case {
-            Case::InTurn { second_at_ns, .. } => SimTime(second_at_ns),
-            Case::Alone { .. } | Case::AtOnce { .. } => fails_at,
-        };
+        let second_at = self.second_at(case);
         let clients = clients(&self.plan, &self.setting);
         let since = SimTime(trial.ended_ns);
         let mut returns = Vec::new();
@@ -385,7 +470,8 @@ impl Bench {
             [(case.first(), fails_at)].into_iter().chain(case.second().zip(Some(second_at)))
         {
             let failure = &self.failures[index];
-            if failure.part.is_none() {
+            // A loss by expiry comes long after any repair, and its run has other workloads.
+            if failure.part.is_none() || trial.is_long {
                 continue;
             }
             let mut edits = trial.edits[self.edits.len()..].to_vec();
@@ -398,7 +484,7 @@ impl Bench {
                     .expect("the trial has the failure") = ending;
             }
             // A failback is as bad for a name that was just cached as a failover is.
-            if trial.outcome.verdict == Survival::Survives && !self.setting.clients.is_empty() {
+            if trial.outcome.verdict <= Survival::SplitBrain && !self.setting.clients.is_empty() {
                 edits.extend(self.client_steps.before_failure(since));
             }
             let leg = Leg {
@@ -471,8 +557,7 @@ impl Bench {
         runner: &TrialRunner<'_>,
     ) -> Result<(Vec<Edit>, Observation), TrialError> {
         let mut edits = edits.to_vec();
-        let ClientSteps { cache_flushes, reconnections, .. } = &self.client_steps;
-        edits.extend(cache_flushes.iter().chain(reconnections).map(|keys| Edit::step(at, keys)));
+        edits.extend(self.reconnections(at));
         let leg = Leg { edits: &edits, since: at, last_entry: at, wait: Wait::NewConnections };
         let (seen, _) = self.follow(&leg, trunk, runner)?;
         Ok((edits, seen))
@@ -554,6 +639,7 @@ impl Bench {
         outcome.operator = unique_in_order(procedure.actions.into_iter().map(String::from));
         outcome.lost_data_ns = helped.outcome.lost_data_ns;
         outcome.has_bug |= helped.outcome.has_bug;
+        outcome.has_lost_changes |= helped.outcome.has_lost_changes;
         let mut caveats = helped.outcome.caveats;
         if helped.has_cut_off_clients {
             let text = "Some clients are still cut off from the service.".into();
@@ -702,7 +788,9 @@ impl Trunk {
         let mut snapshot = wanted_snapshot(at, setting);
         let mut pins = Vec::new();
         let mut roles = SortedMap::new();
+        let mut disturbance = Disturbance::default();
         let mut at_end = |world: &World| {
+            disturbance = Disturbance::find(&setting.lifetimes, world, at);
             for find in contributions(plan).into_iter().filter_map(|plugin| plugin.placement) {
                 let placement = find(plan, world);
                 pins.extend(placement.edits);
@@ -721,7 +809,7 @@ impl Trunk {
         let result = runner.run("", plan, options)?;
         let servers =
             setting.services.iter().map(|own| same_service(own, &result)?.served_by).collect();
-        Ok((Trunk { snapshot, pins, servers, roles }, result))
+        Ok((Trunk { snapshot, pins, servers, roles, disturbance }, result))
     }
 }
 

@@ -6,7 +6,9 @@
 
 use super::bench::{Bench, Trial};
 use super::estimate::{Effort, Estimate, estimate};
-use super::rows::Fold;
+use super::expiry::{Disturbance, Expiry};
+use super::ranges;
+use super::rows::{Fold, are_alike};
 use crate::studies::comparison::Outage;
 use crate::studies::results::survival::{Case, ColumnKind, Outcome, Return, RowCaveat, Survival};
 use crate::studies::runner::{TrialError, TrialRunner, lock};
@@ -48,6 +50,9 @@ pub(super) struct Judged {
     pub worst: Trial,
     /// The outcome of the scenario as it stands.
     pub plain: Outcome,
+    /// Of the trials that are like `worst`, the one with the longest outage, however small the difference.
+    /// Its outcome has the worst figures of all owners and luck.
+    pub slowest: Trial,
     /// The labels of the alternatives of the guesses that were consulted.
     pub guesses: Vec<String>,
     /// The alternatives of guesses that change the outcome.
@@ -65,6 +70,15 @@ pub(super) struct Doubt {
     subject: String,
     variation: Variation,
     pub changes_verdict: bool,
+}
+
+impl Judged {
+    /// Returns the outcome that the table shows.
+    pub(super) fn shown(&self) -> Outcome {
+        let mut outcome = self.worst.outcome.clone();
+        outcome.raise_to(&self.slowest.outcome);
+        outcome
+    }
 }
 
 impl Doubt {
@@ -97,6 +111,8 @@ pub(super) struct Judge<'a> {
     variants: Mutex<SortedMap<Vec<Edit>, Result<Arc<Bench>, TrialError>>>,
     /// The trials of single failures, by their alternatives. A remedy has them judged twice.
     singles: Mutex<SortedMap<(Case, Vec<Variation>), Trial>>,
+    /// The long run of each case without any alternative, if it has needed one.
+    expiries: Mutex<SortedMap<Case, Option<(Disturbance, Expiry)>>>,
 }
 
 /// Returns whether assumptions of this `kind` are guesses, rather than owners or luck.
@@ -148,6 +164,7 @@ impl<'a> Judge<'a> {
             common,
             variants: Mutex::default(),
             singles: Mutex::default(),
+            expiries: Mutex::default(),
         }
     }
 
@@ -170,6 +187,7 @@ impl<'a> Judge<'a> {
         let mut judged = Judged {
             case,
             plain: plain.outcome.clone(),
+            slowest: plain.clone(),
             guesses: guesses.collect(),
             worst: plain,
             doubts: Vec::new(),
@@ -227,8 +245,16 @@ impl<'a> Judge<'a> {
         judged: &mut Judged,
         kinds: &[AssumptionKind],
     ) -> Result<(), TrialError> {
-        let Judged { case, ref mut worst, ref plain, ref mut left_out, ref mut doubts, .. } =
-            *judged;
+        let Judged {
+            case,
+            ref mut worst,
+            ref mut slowest,
+            ref plain,
+            ref mut left_out,
+            ref mut doubts,
+            ..
+        } = *judged;
+        let mut untried_ends = Vec::new();
         let mut vary = |assumptions, from: &Trial| {
             let simulate = |other: &Variation| {
                 self.try_case(
@@ -238,6 +264,12 @@ impl<'a> Judge<'a> {
             };
             let weighing = weigh(assumptions, self.context.runner, simulate)?;
             left_out.extend(weighing.left_out.iter().map(ToString::to_string));
+            for end in
+                weighing.left_out.iter().filter(|end| end.assumption.subject == ranges::SUBJECT)
+            {
+                let text = format!("The result may be worse at the end of a range; {end}.");
+                untried_ends.push(RowCaveat { kind: CaveatKind::WorseVerdict, text });
+            }
             Ok::<_, TrialError>(weighing.tried)
         };
         let first_round = self.assumptions_of(worst, case, kinds)?;
@@ -265,6 +297,10 @@ impl<'a> Judge<'a> {
                 changes_verdict: other.outcome.outcome.verdict != worst.outcome.verdict,
             });
         }
+        let mut routine = vec![&*slowest];
+        routine.extend(tried.iter().filter(|other| is_routine(other)).map(|other| &other.outcome));
+        *slowest = slowest_of(worst, &routine);
+        worst.outcome.caveats.extend(untried_ends);
         self.add_reservations(&mut worst.outcome, plain, &tried);
         Ok(())
     }
@@ -275,6 +311,10 @@ impl<'a> Judge<'a> {
         let routine =
             Vec::from_iter([plain].into_iter().chain(others.map(|other| &other.outcome.outcome)));
         shown.longest_otherwise = routine.iter().map(|other| other.longest_outage()).max();
+        let doubtful = tried.iter().filter(|other| !is_routine(other));
+        let outages = doubtful.flat_map(|other| other.outcome.outcome.outages.iter().copied());
+        shown.longest_in_doubt =
+            outages.filter(|outage| matches!(outage, Outage::Ended { .. })).max();
         let better = routine.iter().filter(|other| shown.is_worse_than(other));
         if let Some(best) = better.min_by_key(|other| other.severity()) {
             let condition = best.condition().unwrap_or_else(|| "as the scenario stands".into());
@@ -287,8 +327,11 @@ impl<'a> Judge<'a> {
         for other in routine {
             let has_warning =
                 shown.caveats.iter().any(|caveat| caveat.kind == CaveatKind::Integrity);
-            if !has_warning || (other.has_bug && !shown.has_bug) {
+            let is_news = other.has_bug && !shown.has_bug
+                || other.has_lost_changes && !shown.has_lost_changes;
+            if !has_warning || is_news {
                 shown.has_bug |= other.has_bug;
+                shown.has_lost_changes |= other.has_lost_changes;
                 shown.caveats.extend_from_slice(&other.caveats);
             }
         }
@@ -352,8 +395,9 @@ impl<'a> Judge<'a> {
         kinds: &[AssumptionKind],
     ) -> Result<Vec<Assumption>, TrialError> {
         let mut all = [&trial.assumptions[..], &self.common].concat();
+        let (bench, _) = self.counterpart(case, &trial.outcome.worst_if)?;
+        all.extend(ranges::ends(&self.bench.setting.ranges, &bench.healthy.pins));
         if case.second().is_none() {
-            let (bench, _) = self.counterpart(case, &trial.outcome.worst_if)?;
             all.push(timing(self.context.quiet.seed, &bench.healthy.pins));
             // A program that keeps its connection does not use the cache.
             let mut programs = self.bench.setting.columns_of(ColumnKind::OpenConnections);
@@ -398,14 +442,36 @@ impl<'a> Judge<'a> {
             return Ok(known.clone());
         }
         let (bench, named) = self.counterpart(case, given)?;
-        let case = bench.with_roles_of(&self.bench, named);
-        let mut trial = bench.try_case(case, self.context.runner)?;
-        trial.is_swapped = case != named;
+        let tried = bench.with_roles_of(&self.bench, named);
+        let mut trial = bench.try_case(tried, self.context.runner)?;
+        trial.is_swapped = tried != named;
+        let mut long_run = None;
+        if let Some(disturbance) = trial.disturbance.take() {
+            let plain = if given.is_empty() { None } else { self.plain_expiry(case)? };
+            let expiry = match plain {
+                Some((same, expiry)) if same == disturbance => expiry,
+                _ => bench.try_expiry(tried, self.context.is_exhaustive, self.context.runner)?,
+            };
+            bench.enter_expiry(tried, &expiry, &mut trial);
+            long_run = Some((disturbance, expiry));
+        }
+        if given.is_empty() {
+            lock(&self.expiries).insert(case, long_run);
+        }
         trial.outcome.worst_if = given.to_vec();
         if case.second().is_none() {
             lock(&self.singles).insert(key, trial.clone());
         }
         Ok(trial)
+    }
+
+    /// Returns the long run of `case` without any alternative, if it needs one. No other is shared, because
+    /// which of those comes first depends on the threads.
+    fn plain_expiry(&self, case: Case) -> Result<Option<(Disturbance, Expiry)>, TrialError> {
+        if !lock(&self.expiries).contains_key(&case) {
+            self.try_case(case, &[])?;
+        }
+        Ok(lock(&self.expiries)[&case].clone())
     }
 
     /// Returns the bench with the alternatives `given`, and its counterpart of `case`.
@@ -462,6 +528,23 @@ fn adopt_worst<'a>(worst: &mut Trial, tried: &[Weighed<'a, Trial>]) -> Option<&'
         }
     }
     adopted
+}
+
+/// Returns [`Judged::slowest`], given the `worst` of the `routine` trials.
+fn slowest_of(worst: &Trial, routine: &[&Trial]) -> Trial {
+    let mut slowest = worst;
+    for &other in routine {
+        if are_alike(&other.outcome, &worst.outcome)
+            && other.outcome.severity() > slowest.outcome.severity()
+        {
+            slowest = other;
+        }
+    }
+    let mut slowest = slowest.clone();
+    for other in routine {
+        slowest.outcome.raise_to(&other.outcome);
+    }
+    slowest
 }
 
 /// Returns the assumption of all the small choices that `seed` makes, such as the phases of timers. The

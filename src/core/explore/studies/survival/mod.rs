@@ -5,7 +5,8 @@
 //! | remove the scenario's own events, and find what there is to judge | [`start`], [`setting`] |
 //! | list the failures | [`failures`] |
 //! | run a case until it settles, and read its outcome | [`bench`], [`observation`], [`harm`], [`leases`], [`replication`] |
-//! | repeat it with other owners, luck and guesses | [`judge`] |
+//! | follow it until records and leases have expired | [`expiry`] |
+//! | repeat it with other owners, luck and guesses | [`judge`], [`ranges`] |
 //! | do so for pairs, and fold like cases into rows | [`pairs`], [`rows`] |
 //! | estimate the minutes of outage a year, and order the pairs by them | [`estimate`], [`exposure`], [`risks`] |
 //! | try the remedies | [`advice`] |
@@ -15,6 +16,7 @@
 mod advice;
 mod bench;
 mod estimate;
+mod expiry;
 mod exposure;
 mod failures;
 mod harm;
@@ -22,6 +24,7 @@ mod judge;
 mod leases;
 mod observation;
 mod pairs;
+mod ranges;
 mod replication;
 mod risks;
 mod rows;
@@ -62,7 +65,7 @@ pub struct SurvivalOptions {
     /// Whether to try pairs of failures and failures during patching. With the table `reliability`, the
     /// minutes of outage a year are then estimated too.
     pub tries_pairs: bool,
-    /// Whether to run the cases for which a like one could stand.
+    /// Whether to run the cases for which a like one could stand, and to wait for expiry whatever that takes.
     pub is_exhaustive: bool,
     /// The kinds of assumption to weigh.
     pub kinds: Vec<AssumptionKind>,
@@ -100,7 +103,7 @@ pub struct SurvivalStudy {
     /// The results.
     pub table: SurvivalTable,
     quiet: Arc<Plan>,
-    /// The trial of the first case of each row.
+    /// The slowest trial of the first case of each row.
     trials: Vec<Trial>,
 }
 
@@ -132,8 +135,8 @@ impl SurvivalOptions {
         }));
         if unweighed.is_empty() {
             remarks.notes.push(format!(
-                "A row shows the worst owner and the worst luck that were found. Guesses, owners and, for \
-                 single failures, {OTHER_SEEDS} other seeds were tried one at a time."
+                "A figure is the worst that was found, and no limit. Guesses, owners, the ends of ranges \
+                 and, for single failures, {OTHER_SEEDS} other seeds were tried."
             ));
         } else {
             remarks.warnings.push(format!("Not weighed: {}.", unweighed.join(", ")));
@@ -200,7 +203,12 @@ impl SurvivalStudy {
         let left_out =
             |cases: &[Judged]| Vec::from_iter(cases.iter().flat_map(|own| own.left_out.clone()));
         let setting = &bench.setting;
+        let mut untried_ranges = Vec::new();
+        if !options.kinds.contains(&AssumptionKind::Chance) {
+            untried_ranges.extend(setting.ranges.iter().map(|range| range.path.clone()));
+        }
         let mut table = SurvivalTable {
+            untried_ranges,
             title: original.title.clone(),
             subject: setting.services.first().map(|first| {
                 let is_alone = setting.services.iter().all(|other| other.cluster == first.cluster);
@@ -258,7 +266,7 @@ impl SurvivalStudy {
             baseline.as_ref(),
             &mut table,
         )?;
-        let trials = folds.iter().map(|fold| fold.cases[0].worst.clone()).collect();
+        let trials = folds.iter().map(|fold| fold.cases[0].slowest.clone()).collect();
         Ok(SurvivalStudy { table, quiet: quiet.clone(), trials })
     }
 
@@ -280,14 +288,15 @@ impl SurvivalStudy {
     ///
     /// Panics if the table has no such row.
     pub fn scenario_text(&self, index: usize, rename: &mut dyn FnMut(&Path) -> String) -> String {
-        let Trial { outcome, edits, ended_ns, .. } = &self.trials[index];
+        let Trial { outcome: repeated, edits, ended_ns, .. } = &self.trials[index];
+        let outcome = &self.table.rows[index].first().outcome;
         let path = &self.quiet.files[0];
         let name = path.file_name().unwrap_or_default().display();
         let mut title = self.table.rows[index].first().case.title(&self.table.failures);
-        title.extend(outcome.condition().map(|condition| format!(", {condition}")));
+        title.extend(repeated.condition().map(|condition| format!(", {condition}")));
         let mut lines =
             vec![format!("Row {} of the survival table of {name}: {title}.", index + 1)];
-        lines.extend(outcome.reason.iter().flat_map(|reason| reason.details.clone()));
+        lines.extend(repeated.reason.iter().flat_map(|reason| reason.details.clone()));
         if !outcome.operator.is_empty() {
             lines.push(format!(
                 "The last steps are the operator's: {}.",

@@ -1,6 +1,7 @@
 //! Runs one stage of a case, and reads its outcome from the result, the final world and the investigators.
 
 use super::bench::{Bench, Wait};
+use super::expiry::Disturbance;
 use super::setting::{JudgedKind, Setting, invariant_violations, same_clients, same_service};
 use crate::run::RunOptions;
 use crate::run::results::investigation::Investigation;
@@ -49,6 +50,10 @@ pub(super) struct Observation {
     pub memory: Memory,
     /// Empty unless replication is judged.
     pub servers: Vec<ReplicatingServer>,
+    /// Empty except with [`Wait::Everything`].
+    pub disturbance: Disturbance,
+    /// Whether any service, judged or not, has run on two nodes at once.
+    pub has_any_split: bool,
     /// The added failures of lookups that no later lookup has ended.
     pub lost_names: Vec<HarmedLookups>,
     /// The number of simulation events since the time zero.
@@ -107,7 +112,11 @@ pub(super) fn observe(
     let mut procedures = Vec::new();
     let mut memory = Memory::default();
     let mut servers = Vec::new();
+    let mut disturbance = Disturbance::default();
     let mut at_end = |world: &World| {
+        if wait == Wait::Everything {
+            disturbance = Disturbance::find(&setting.lifetimes, world, ended);
+        }
         servers.extend(setting.replication.into_iter().flat_map(|find| find(plan, world, ended)));
         for remember in setting.memories.iter().filter(|_| wait == Wait::Clients) {
             remember(plan, world, ended, &mut memory);
@@ -194,6 +203,8 @@ pub(super) fn observe(
         running: running.keys().copied().collect(),
         memory,
         servers,
+        disturbance,
+        has_any_split: has_split(&result),
         lost_names,
         events: result.events,
         assumptions: result.doubts.assumptions,
@@ -238,13 +249,19 @@ fn add_violations(outcome: &mut Outcome, result: &RunResult, setting: &Setting) 
     let mut violations = Vec::from_iter(invariant_violations(result));
     violations.retain(|violation| !setting.known_violations.contains(&violation.code()));
     let mut caveats = describe(&violations);
-    if result.measured.services.iter().any(|service| service.ran_twice) {
+    if has_split(result) {
         caveats.insert(0, "A group runs on two nodes at once for a while (split brain).".into());
     }
     outcome
         .caveats
         .extend(caveats.into_iter().map(|text| RowCaveat { kind: CaveatKind::Integrity, text }));
     outcome.has_bug = violations.iter().any(|violation| violation.excuse.is_none());
+    outcome.has_lost_changes =
+        violations.iter().any(|violation| setting.data_invariants.contains(&violation.code()));
+}
+
+fn has_split(result: &RunResult) -> bool {
+    result.measured.services.iter().any(|service| service.ran_twice)
 }
 
 /// Returns clauses about the clients that are still out, although their service runs.
@@ -368,7 +385,7 @@ fn client_reason(
     } else if is_name {
         (
             "clients.old-address",
-            "Clients keep the name's old address, which can last for up to its whole TTL.",
+            "Clients keep the name's old address, which can last for its whole TTL.",
         )
     } else if is_endless {
         (

@@ -147,6 +147,8 @@ fn weigh_guesses(
         caveats.retain(|caveat| !pairs[group[0]].worst.outcome.caveats.contains(caveat));
         for &index in group {
             pairs[index].worst.outcome.caveats.extend_from_slice(&caveats);
+            pairs[index].worst.outcome.longest_in_doubt =
+                pairs[index].worst.outcome.longest_in_doubt.max(worst.outcome.longest_in_doubt);
             pairs[index].doubts.clone_from(&doubts);
         }
     }

@@ -19,7 +19,7 @@ impl Fold {
     pub(super) fn to_row(&self) -> SurvivalRow {
         let result = |judged: &Judged| CaseResult {
             case: judged.case,
-            outcome: judged.worst.outcome.clone(),
+            outcome: judged.shown(),
             stand_in: judged.stand_in,
         };
         let cases = self.cases.iter().map(result).collect();
@@ -34,7 +34,7 @@ pub(super) fn fold(cases: Vec<Judged>, bench: &Bench) -> Vec<Fold> {
     // Patching is planned, and so has other remedies than a failure.
     let is_patching = |judged: &Judged| bench.failures[judged.case.first()].label.is_patching;
     sort_by_key(&mut sorted, |(section, judged)| {
-        let outcome = &judged.worst.outcome;
+        let outcome = judged.shown();
         let badness = (outcome.severity(), outcome.losses.len(), outcome.caveats.len());
         let place =
             (*section, *section == Section::Singles && is_patching(judged), outcome.is_outside);

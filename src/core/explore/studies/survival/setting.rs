@@ -2,6 +2,7 @@
 //! when they are up.
 
 use super::harm::{Reference, with_lookups};
+use super::ranges::{StatedRange, stated_ranges};
 use super::start::{Remarks, contributions};
 use super::{leases, replication};
 use crate::run::RunOptions;
@@ -15,7 +16,7 @@ use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, unique_in_order};
 use winstorm_scenario::metrics::{ClientKind, ClusteredService, RunResult, Violation};
 use winstorm_scenario::{
-    FindRecoveries, FindReplication, Plan, Remember, Resilience, UnavailableService,
+    FindRecoveries, FindReplication, Lifetime, Plan, Remember, Resilience, UnavailableService,
 };
 
 /// The least time for which lookups are watched after a failure. It outlasts the usual caches.
@@ -60,6 +61,13 @@ pub(super) struct Setting {
     pub clients: Vec<JudgedKind>,
     /// The invariants that are violated even without a failure.
     pub known_violations: Vec<&'static str>,
+    /// See [`Resilience::data_invariants`].
+    pub data_invariants: Vec<&'static str>,
+    /// See [`Resilience::lifetime`].
+    pub lifetimes: Vec<Lifetime>,
+    /// The time after `fails_at` that the first replication may still need, if it is too slow to wait for.
+    pub replication_left: SimDuration,
+    pub ranges: Vec<StatedRange>,
     pub recoveries: Vec<FindRecoveries>,
     pub memories: Vec<Remember>,
     /// `None` unless there is a column of replication.
@@ -124,7 +132,11 @@ impl Setting {
                 .push(format!("The invariant `{name}` is violated even without a failure."));
         }
         // A cluster may halt, restart and form again, and its services must then start as they first did.
-        let start_time = all_served.since(SimTime::ZERO).min(START_MAX);
+        // That start may have drawn the lower end of each range, and the next one may draw the upper end.
+        let ranges = stated_ranges(plan);
+        let slowest_start = ranges.iter().fold(all_served, |time, range| time + range.width);
+        let start_time = if services.is_empty() { all_served } else { slowest_start };
+        let start_time = start_time.since(SimTime::ZERO).min(START_MAX);
         let patience =
             next_minute(SimTime::ZERO + reaction_time * 2 + start_time).since(SimTime::ZERO);
         let reconnects = plugins.iter().any(|plugin| !plugin.reconnections.is_empty());
@@ -161,6 +173,14 @@ impl Setting {
             services,
             clients,
             known_violations,
+            data_invariants: plugins
+                .iter()
+                .flat_map(|plugin| plugin.data_invariants)
+                .copied()
+                .collect(),
+            lifetimes: lifetimes(&plugins),
+            replication_left: replication_time.saturating_sub(WAIT_MAX),
+            ranges,
             replication,
             recoveries: plugins.iter().filter_map(|plugin| plugin.recoveries).collect(),
             memories: plugins.iter().filter_map(|plugin| plugin.memory).collect(),
@@ -178,12 +198,22 @@ impl Setting {
         self.client_patience = self.patience + client_delay;
         self.clients_fail_late |= plugins.iter().any(|plugin| plugin.clients_fail_late);
         self.cache_time = cache_time(plugins);
+        if !self.is_for_estimate {
+            self.lifetimes = lifetimes(plugins);
+        }
     }
 
     /// Returns the setting of the runs for an estimate, which judge only the services and the programs.
     pub(super) fn for_estimate(&self) -> Setting {
         let columns = self.columns[..self.services.len() + self.clients.len()].to_vec();
-        Setting { columns, watch: None, replication: None, is_for_estimate: true, ..self.clone() }
+        Setting {
+            columns,
+            lifetimes: Vec::new(),
+            watch: None,
+            replication: None,
+            is_for_estimate: true,
+            ..self.clone()
+        }
     }
 
     /// Returns the positions of the columns of one `kind`.
@@ -211,6 +241,10 @@ fn timeouts(plugins: &[Resilience]) -> (SimDuration, SimDuration) {
         plugins.iter().map(time).fold(SimDuration::ZERO, |sum, time| sum + time).min(WAIT_MAX)
     };
     (sum(|plugin| plugin.reaction_time).max(STAGE_MIN), sum(|plugin| plugin.client_delay))
+}
+
+fn lifetimes(plugins: &[Resilience]) -> Vec<Lifetime> {
+    plugins.iter().filter_map(|plugin| plugin.lifetime.clone()).collect()
 }
 
 fn cache_time(plugins: &[Resilience]) -> SimDuration {

@@ -10,6 +10,7 @@ use crate::explain::topology::reference;
 use crate::host::resources::can_crash;
 use crate::keys::describe::{describe_profile, risks_of, witness_noun};
 use crate::keys::grammar::ClusterKeys;
+use crate::keys::invariant;
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt, group_key};
 use crate::machines::config::{FIRST_OWNER_WAIT, HostRecord, ResourceConfig, ResourceKind};
 use crate::machines::membership::HeartbeatTiming;
@@ -119,6 +120,14 @@ const REASONS: &[(&str, &str)] = &[
     ("network.router-down", NO_CONTACT),
 ];
 
+const DATA_INVARIANTS: &[&str] = &[
+    invariant::NOTHING_COMMITTED_LOST.name,
+    invariant::NO_CONFIRMED_COMMIT_LOST.name,
+    invariant::SAVED_IS_RESTORED.name,
+    invariant::NEWEST_IS_RESTORED.name,
+    invariant::CHANGES_ARE_SAVED.name,
+];
+
 const NO_CONTACT: &str = "The nodes lose contact with each other.";
 
 /// Returns what the clusters of `plan` contribute to its survival table.
@@ -126,6 +135,7 @@ pub(crate) fn resilience(plan: &Plan) -> Resilience {
     let mut all = Resilience {
         recoveries: Some(recovery::recoveries),
         reasons: REASONS,
+        data_invariants: DATA_INVARIANTS,
         placement: Some(placement::placement),
         memory: Some(memory::remember),
         ..Resilience::default()

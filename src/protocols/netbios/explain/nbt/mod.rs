@@ -2,5 +2,6 @@
 
 pub(crate) mod packets;
 pub(crate) mod resilience;
+mod sparse_lookups;
 pub(crate) mod state;
 pub(crate) mod trace;

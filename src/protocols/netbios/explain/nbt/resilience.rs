@@ -1,5 +1,6 @@
 //! The part of the NetBT clients in a survival table.
 
+use super::sparse_lookups::sparse_lookups;
 use crate::keys::nbt::plan::NbtPlanExt;
 use crate::machines::nbt::RetryPolicy;
 use winstorm_language::document::quoted_list;
@@ -10,14 +11,12 @@ use winstorm_scenario::{Margin, Plan, Resilience};
 pub(crate) fn resilience(plan: &Plan) -> Resilience {
     let mut hosts = plan.users();
     hosts.retain(|&host| plan.nbt_of(host).is_some());
+    let mut all = Resilience { sparse_workloads: Some(sparse_lookups), ..Resilience::default() };
     if hosts.is_empty() {
-        return Resilience::default();
+        return all;
     }
     let names = quoted_list(hosts.iter().map(|&host| plan.name_of(host)));
-    let mut all = Resilience {
-        cache_flushes: vec![format!("reload_cache = {names}")],
-        ..Resilience::default()
-    };
+    all.cache_flushes.push(format!("reload_cache = {names}"));
 
     let mut hosts = Vec::from_iter(hosts);
     hosts.dedup_by_key(|host| plan.hosts[host.index()].group);

@@ -1,5 +1,6 @@
 //! The part of the WINS servers in a survival table.
 
+use crate::keys::nbt::plan::NbtPlanExt;
 use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::current::running_wins_at;
 use crate::machines::wins::replication::PullError;
@@ -8,8 +9,8 @@ use crate::machines::wins::{
 };
 use crate::machines::wire::replication::PORT;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, SortedMap, SortedSet};
-use winstorm_scenario::{FindReplication, Plan, ReplicatingServer, Resilience};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
+use winstorm_scenario::{FindReplication, Lifetime, Plan, ReplicatingServer, Resilience};
 use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{HostId, World};
 
@@ -42,10 +43,48 @@ pub(crate) fn resilience(plan: &Plan) -> Resilience {
     let replication = (servers.len() > 1).then_some(replication as FindReplication);
     Resilience {
         replication_time: interval * hops,
+        lifetime: lifetime(plan, interval * hops),
         replication,
         safeguards,
         ..Resilience::default()
     }
+}
+
+/// Returns the time after which no server answers for a name that is no longer refreshed. A change takes
+/// `replication_time` to reach every server.
+fn lifetime(plan: &Plan, replication_time: SimDuration) -> Option<Lifetime> {
+    let mut servers = Vec::new();
+    let (mut released, mut forgotten) = (SimDuration::ZERO, SimDuration::ZERO);
+    for server in plan.wins_servers() {
+        servers.extend_from_slice(plan.server_hosts(&server));
+        let settings = plan.wins_of(server)?;
+        let pulls = settings.pull_from.iter().filter_map(|pull| pull.settings.interval);
+        // A server raises the intervals that are too short when it starts.
+        let (profile, _) = settings.profile.clone().fitted(pulls.max().unwrap_or_default());
+        // Each change of state waits for the next scavenging pass.
+        let pass = profile.scavenge_period();
+        released = released.max(profile.lifetime(u32::MAX) + pass);
+        // A release does not replicate. A replica ends with the owner's tombstone or, if it has missed that,
+        // with its verification.
+        let ends_replicas =
+            profile.extinction_interval.max(profile.verification_interval.saturating_sub(released));
+        forgotten = forgotten.max(ends_replicas + pass + replication_time);
+    }
+    let has_replicas = plan.wins_servers().nth(1).is_some();
+    let time = if has_replicas { released + forgotten } else { released };
+    let mut clients = Vec::from_iter(plan.host_refs().filter(|&host| plan.nbt_of(host).is_some()));
+    clients.extend_from_slice(&servers);
+    let renew_alike = |plan: &Plan, one, other| {
+        let servers_of = |host| plan.nbt_of(host).map(|nbt| &nbt.server_addresses);
+        servers_of(one) == servers_of(other)
+    };
+    // Only lookups and programs can miss a name.
+    (!servers.is_empty() && !plan.users().is_empty()).then_some(Lifetime {
+        time,
+        servers,
+        clients,
+        renew_alike,
+    })
 }
 
 /// See [`FindReplication`]. Waiting for a name to arrive would take the sum of the pull intervals, which can

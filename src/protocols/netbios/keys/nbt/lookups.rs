@@ -23,7 +23,7 @@ use winstorm_wire::Suffix;
 use winstorm_wire::name_calls::CallerKind;
 
 /// The key of a workload that selects lookups.
-pub(super) const LOOKUPS: Key =
+pub(crate) const LOOKUPS: Key =
     key("lookups", Table(LookupsKeys::SPEC), "Makes hosts look up names repeatedly.");
 
 /// The lookup workload.

@@ -272,7 +272,7 @@ fn caveats(
         let mttf = SimDuration(rate.mttf_ns);
         if memory.as_secs_f64() > NOTABLE_SHARE * mttf.as_secs_f64() {
             sentences.push(format!(
-                "`{}` fails every {}, but failures count toward thresholds and quarantine for up to {}. The \
+                "`{}` fails every {}, but failures count toward thresholds and quarantine for {}. The \
                  estimate lets the cluster forget each one first, and may be too low.",
                 rate.key,
                 time(mttf),
