@@ -95,14 +95,17 @@ impl<'a> ConvergenceGauge<'a> {
             self.convergence.first_start(*server) <= last_end || stopped.contains(server)
         };
         let servers = Vec::from_iter((0..self.servers.len()).filter(counts));
-        let ignored = self.convergence.propagation.disputed_at(fault.start());
+        let ignored = self.convergence.propagation.disputed_before(fault.start());
         let is_due = |lack: &Lack| lack.since <= last_end && !ignored.contains(&lack.entry);
 
         let mut obstacles = Vec::new();
         for &server in &servers {
-            self.add_obstacles(server, last_end, is_due, &mut obstacles);
+            self.add_obstacles(server, fault.end.unwrap_or(fault.start()), is_due, &mut obstacles);
         }
-        let obstacles = unbroken_from(last_end, obstacles);
+        let obstacles = match fault.end {
+            Some(end) => unbroken_from(end, obstacles),
+            None => Vec::from_iter(self.longest_cut_short(fault.start(), obstacles)),
+        };
         let last = obstacles.iter().max_by_key(|obstacle| obstacle.rank());
         let missing_since = obstacles.iter().map(|obstacle| obstacle.period.start).min();
         let from = match fault.end {
@@ -149,6 +152,15 @@ impl<'a> ConvergenceGauge<'a> {
             let Lack { entry, period, end, .. } = lack;
             obstacles.push(Obstacle { server, entry: Some(entry), period, end });
         }
+    }
+
+    /// Returns the one of `obstacles` that has lasted longest since `start` without being overcome. It stands
+    /// for a fault without an end, even if an evening has since cut it short.
+    fn longest_cut_short(&self, start: SimTime, obstacles: Vec<Obstacle>) -> Option<Obstacle> {
+        let length =
+            |own: &Obstacle| own.period.end.min(self.end).since(own.period.start.max(start));
+        let cut_short = obstacles.into_iter().filter(|obstacle| obstacle.end == WaitEnd::CutShort);
+        cut_short.max_by_key(|obstacle| (length(obstacle), obstacle.rank()))
     }
 
     /// Returns the time since which `fault`, which has no end, has held up replication, if it does.

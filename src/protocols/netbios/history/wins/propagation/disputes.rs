@@ -121,16 +121,18 @@ impl Disputes {
         self.open.contains_key(&entry)
     }
 
-    /// Returns the entries whose right answer a server refused at `at`.
-    pub(super) fn at(&self, at: SimTime) -> SortedSet<EntryId> {
+    /// Returns the entries whose right answer a server refused just before `at`.
+    pub(super) fn before(&self, at: SimTime) -> SortedSet<EntryId> {
         let mut entries = SortedSet::new();
         for (&entry, open) in &self.open {
-            if open.since <= at {
+            if open.since < at {
                 entries.insert(entry);
             }
         }
-        for dispute in self.ended.iter().filter(|dispute| dispute.period.contains(&at)) {
-            entries.insert(dispute.entry);
+        for EntryDispute { entry, period, .. } in &self.ended {
+            if period.start < at && at <= period.end {
+                entries.insert(*entry);
+            }
         }
         entries
     }

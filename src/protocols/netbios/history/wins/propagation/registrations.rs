@@ -316,12 +316,12 @@ impl Registrations {
             return;
         }
         let is_member = stored.kind == EntryKind::Member;
-        if !is_member || is_tombstone || is_owner && write.is_new_version {
+        if !is_member || is_owner && (is_tombstone || write.is_new_version) {
             self.remove(entry, id, write.own, stored.version);
         } else if is_owner || write.cause == Cause::Release {
             self[id].is_released = true;
         } else {
-            // A merge or a full list has pushed out the member of another server.
+            // Only its own server can remove a member. This one has merely lost it.
             return;
         }
         *end = WaitEnd::CutShort;

@@ -210,9 +210,9 @@ impl Propagation {
         self.waits.was_disputed(entry)
     }
 
-    /// Returns the entries that were disputed at `at`.
-    pub(crate) fn disputed_at(&self, at: SimTime) -> SortedSet<EntryId> {
-        let mut entries = self.disputes.at(at);
+    /// Returns the entries that were disputed just before `at`.
+    pub(crate) fn disputed_before(&self, at: SimTime) -> SortedSet<EntryId> {
+        let mut entries = self.disputes.before(at);
         for entry in entries.clone() {
             let fellows = self.entries.fellow_members(entry).into_iter();
             entries.extend(fellows.filter(|&fellow| self.was_disputed(fellow)));
