@@ -101,16 +101,35 @@ fn a_lower_bound_names_a_server_that_does_not_run() {
 #[test]
 fn disputed_names_are_listed_with_their_servers_and_duration() {
     let (_folder, file) = temp_file("statics.toml", &case("static-conflict"));
-    let row = "PRINTER<20> on wins-a for 5 h 29 min, until the run ended";
+    let row = "PRINTER<20> of wins-b is wrong on wins-a for 5 h 29 min, until the run ended";
     assert_contains(&output_of(0, &["run", arg(&file)]), &["disputed names", row]);
     let json = output_of(0, &["run", arg(&file), "--format", "json"]);
     assert_contains(
         &json,
-        &[r#""disputes":[{"name":"PRINTER<00>","servers":["wins-a"],"from_ns":1830"#],
+        &[
+            r#""disputes":[{"name":"PRINTER<00>","owner":"wins-b","servers":["wins-a"],"from_ns":1830"#,
+        ],
     );
 
     assert_eq!(disputes(&lab::run(&case("full-list"))), ["CORP<1C> on wins-hq wins-25"]);
-    assert_eq!(disputes(&lab::run(&case("plain"))), [""; 0]);
+    let (_folder, file) = temp_file("plain.toml", &case("plain"));
+    assert!(!output_of(0, &["run", arg(&file)]).contains("disputed"));
+}
+
+#[test]
+fn a_multihomed_host_that_shuts_down_releases_its_name() {
+    let evenings =
+        "step = [{ at = '05:00', shut_down = 'files' }, { at = '07:00', boot = 'files' }]";
+    let result = lab::run(&(case("multihomed") + evenings));
+    assert_eq!(disputes(&result), [""; 0]);
+    assert_figure(&result, LAG, "3600");
+}
+
+#[test]
+fn a_lag_beyond_its_limit_opens_the_summary_of_a_run_with_faults() {
+    let limit =
+        format!("[[expect]]\nalways = 'soon'\nmetric = {{ name = '{LAG}', at_most = '40min' }}");
+    assert_eq!(lab::run(&(case("plain") + &limit)).account.headlines[0].metric, LAG);
 }
 
 #[test]

@@ -129,6 +129,11 @@ fn an_ambiguous_or_empty_routine_is_an_error_with_its_line() {
     assert_contains(&errors_of(&never), &["every day is a day off", ":10:"]);
     let twice = office_with(&format!("[workload.more.routine]\nhosts = 'pc-2'\n{OFFICE_HOURS}"));
     assert_contains(&errors_of(&twice), &["`pc-2` already follows the routine `office`", ":11:"]);
+    let afternoon = office("starts = '07:00..09:00'\nstops = '5:00..6:00'");
+    assert_contains(
+        &warnings_of(&afternoon),
+        &["only on the next morning", "between 17:00 and 18:00"],
+    );
     let short = office(OFFICE_HOURS).replace("8d", "6h");
     assert_contains(&warnings_of(&short), &["the run ends before this routine starts a host"]);
 }

@@ -89,7 +89,7 @@ const ALIASES: Synonyms = &[
     ),
     (&["date", "start_date", "today"], &["epoch"]),
     (&["stop"], &["shut_down", "until", "duration"]),
-    (&["stop_time", "end", "end_time", "ends"], &["until", "duration", "shut_down"]),
+    (&["stop_time", "end", "end_time", "ends"], &["until", "duration", "stops", "shut_down"]),
     (
         &["duration", "length", "for", "how_long", "lasting", "period", "timeout", "window"],
         &["lasts", "within", "duration", "every"],

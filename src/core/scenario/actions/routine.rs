@@ -94,6 +94,14 @@ fn routine(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
         builder.out.refuse_literal(keys.stops.span(), message, hint);
         return None;
     };
+    // `5:00` is often meant as 5 p.m., and would make a night shift of twenty hours.
+    let noon = DAY / 2;
+    if stops.high < starts.low && starts.high < noon && starts.high <= stops.low + noon {
+        let afternoon = DurationRange { low: stops.low + noon, high: stops.high + noon };
+        let warning = Diagnostic::new(keys.stops.span(), "the hosts stop only on the next morning");
+        let hint = format!("times use the 24-hour clock; to stop {}, write that", hours(afternoon));
+        builder.out.warn(warning.hint(hint));
+    }
     let earliest = SimTime::ZERO + DAY * first_shift + starts.low;
     if earliest >= SimTime::ZERO + builder.plan.duration {
         let warning =

@@ -37,6 +37,8 @@ pub struct Disturbance<'a> {
 pub struct Dispute {
     /// The name, such as `CORP<1C>`.
     pub name: String,
+    /// The server from which the right answer came.
+    pub owner: String,
     /// The servers that did not take the right answer.
     pub servers: Vec<String>,
     /// The start of the dispute.

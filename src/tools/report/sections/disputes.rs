@@ -1,4 +1,4 @@
-//! The names on which WINS servers disagreed for reasons that no further pull would have cured.
+//! The names on which servers disagreed for reasons that no further pull would have cured.
 
 use super::wording::time;
 use crate::document::{Document, Row, row};
@@ -13,6 +13,9 @@ const SHORT_NAMES_MAX: usize = 3;
 
 /// Appends one row for each disputed name, that with the longest dispute first.
 pub(crate) fn section(out: &mut Document, result: &RunResult, limits: Limits) {
+    if result.measured.disputes.is_empty() {
+        return;
+    }
     let disputes = result.measured.disputes.iter().enumerate();
     let by_name = SortedMap::grouped(disputes.map(|(rank, own)| (&own.name, (rank, own))));
     let names = winstorm_base::sorted_by_key(by_name.into_values(), |disputes| disputes[0].0);
@@ -36,7 +39,8 @@ fn name_row(result: &RunResult, disputes: &[&Dispute], limits: Limits) -> Row {
     let servers = Vec::from_iter(servers.iter().map(|name| name.as_str()));
     let servers = if limits.verbose { servers.join(", ") } else { abbreviate_list(&servers) };
     let length = duration(longest.length(result.end()).as_secs_f64());
-    let mut text = format!("{} on {servers} for {length}", longest.name);
+    let mut text =
+        format!("{} of {} is wrong on {servers} for {length}", longest.name, longest.owner);
     if longest.until.is_none() {
         text += ", until the run ended";
     }

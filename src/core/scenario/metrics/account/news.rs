@@ -147,10 +147,15 @@ impl<'a> Ranking<'a> {
         let is_undisturbed = self.worst_fault().is_none()
             && !self.incidents.iter().any(Incident::is_charged)
             && headlines.iter().all(|other| other.subject != Subject::Failover || is_zero(other));
-        // A change that never arrived is news in any case.
+        // A change that never arrived is news in any case, and so is a lag beyond its limit.
+        let failure = result.first_failure().and_then(|failure| failure.violation.as_ref());
+        let has_failed = |own: &Headline| {
+            failure.is_some_and(|failure| failure.metric.as_ref() == Some(&own.metric))
+        };
         let is_unfulfilled = |own: &Headline| result.measured.unfulfilled.contains_key(&own.metric);
-        headlines
-            .retain(|own| own.subject != Subject::Lag || is_undisturbed || is_unfulfilled(own));
+        headlines.retain(|own| {
+            own.subject != Subject::Lag || is_undisturbed || is_unfulfilled(own) || has_failed(own)
+        });
         let has_overload = headlines.iter().any(|headline| headline.subject == Subject::Overload);
         let has_lag = is_undisturbed && headlines.iter().any(|own| own.subject == Subject::Lag);
         if has_lag && !has_overload && result.timeline.storms.is_empty() {
@@ -160,7 +165,7 @@ impl<'a> Ranking<'a> {
         winstorm_base::sort_by_key(&mut headlines, |headline| {
             let leads = match headline.subject {
                 Subject::Availability => true,
-                Subject::Lag => has_lag && !has_overload,
+                Subject::Lag => has_lag && !has_overload || has_failed(headline),
                 Subject::Storm => is_about_storm && !overload_leads,
                 Subject::Overload => is_about_storm,
                 Subject::Convergence => is_about_replication && !(is_about_storm && overload_leads),

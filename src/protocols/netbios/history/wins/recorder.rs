@@ -478,7 +478,7 @@ impl ServerHistory {
 }
 
 /// Returns the name of the server at `address`, or the address if there is none.
-fn name_at(servers: &[ServerHistory], address: Ipv4Addr) -> String {
+pub(super) fn name_at(servers: &[ServerHistory], address: Ipv4Addr) -> String {
     let server = servers.iter().find(|server| server.address == address);
     server.map_or_else(|| address.to_string(), |server| server.name.clone())
 }

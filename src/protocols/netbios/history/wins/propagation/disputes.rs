@@ -6,7 +6,7 @@
 
 use super::entries::{Answer, Entries, EntryId};
 use super::registrations::{RegistrationId, Registrations, Right};
-use crate::history::wins::recorder::ServerHistory;
+use crate::history::wins::recorder::{ServerHistory, name_at};
 use std::ops::Range;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::definition::metrics;
@@ -65,6 +65,8 @@ struct EntryDispute {
     entry: EntryId,
     /// Ends at [`SimTime::MAX`] while the dispute is open.
     period: Range<SimTime>,
+    /// The latest registration that was refused.
+    registration: RegistrationId,
     servers: SortedSet<usize>,
     end: WaitEnd,
 }
@@ -100,11 +102,18 @@ impl Disputes {
     ) -> DisputeState {
         let refusing = self.refusing(entry, right, registrations);
         let Some(registration) = right.registration.filter(|_| !refusing.is_empty()) else {
-            let Some(OpenDispute { since, servers, .. }) = self.open.remove(&entry) else {
+            let Some(OpenDispute { since, registration, servers }) = self.open.remove(&entry)
+            else {
                 return DisputeState::Undisputed;
             };
             if since < now {
-                self.ended.push(EntryDispute { entry, period: since..now, servers, end });
+                self.ended.push(EntryDispute {
+                    entry,
+                    period: since..now,
+                    registration,
+                    servers,
+                    end,
+                });
             }
             return DisputeState::Ended;
         };
@@ -150,6 +159,7 @@ impl Disputes {
     pub(super) fn report(
         &self,
         entries: &Entries,
+        registrations: &Registrations,
         servers: &[ServerHistory],
         page: CodePage,
         end: SimTime,
@@ -159,7 +169,13 @@ impl Disputes {
         for (&entry, open) in self.open.iter().filter(|(_, open)| open.since < end) {
             let servers = open.servers.clone();
             let period = open.since..SimTime::MAX;
-            all.push(EntryDispute { entry, period, servers, end: WaitEnd::CutShort });
+            all.push(EntryDispute {
+                entry,
+                period,
+                registration: open.registration,
+                servers,
+                end: WaitEnd::CutShort,
+            });
         }
         let by_name =
             SortedMap::grouped(all.into_iter().map(|own| (entries.name_of(own.entry, page), own)));
@@ -172,6 +188,7 @@ impl Disputes {
                 let names = dispute.servers.iter().map(|&server| servers[server].name.clone());
                 out.disputes.push(Dispute {
                     name: name.clone(),
+                    owner: name_at(servers, registrations[dispute.registration].owner.address()),
                     servers: names.collect(),
                     from,
                     until: (until < SimTime::MAX).then_some(until),

@@ -56,8 +56,8 @@ pub(super) struct Stored {
 
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum EntryKind {
-    /// A unique or multihomed name.
-    SingleHolder,
+    Unique,
+    Multihomed,
     /// A normal group, for which a server answers in every state.
     Group,
     Member,
@@ -211,11 +211,10 @@ impl Stored {
     pub(super) fn of(record: &NameRecord, member: Option<Ipv4Addr>) -> Stored {
         let mut registrar = record.owner;
         let (kind, answer) = match (member, record.kind) {
-            (None, NameKind::Unique | NameKind::Multihomed) => {
-                (EntryKind::SingleHolder, Answer::of_holder(record))
-            }
+            (None, NameKind::Unique) => (EntryKind::Unique, Answer::of_holder(record)),
+            (None, NameKind::Multihomed) => (EntryKind::Multihomed, Answer::of_holder(record)),
             (None, NameKind::Group) => (EntryKind::Group, Answer::of_address(Ipv4Addr::BROADCAST)),
-            (None, NameKind::InternetGroup) => (EntryKind::SingleHolder, Answer::NONE),
+            (None, NameKind::InternetGroup) => (EntryKind::Unique, Answer::NONE),
             (Some(address), NameKind::InternetGroup) => match record.members.find(address) {
                 Some(member) => {
                     registrar = member.owner;

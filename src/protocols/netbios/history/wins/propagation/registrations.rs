@@ -231,6 +231,15 @@ impl Registrations {
         write: &Write,
         end: &mut WaitEnd,
     ) -> Holding {
+        if let Some(id) = before.registration()
+            && self.has_lost_address(id, stored, write)
+        {
+            // A multihomed host releases one address at a time, and none of that replicates.
+            self[id].is_released = true;
+            *end = WaitEnd::CutShort;
+            let is_active = stored.state == RecordState::Active;
+            return if is_active { Holding::answering(id) } else { Holding::silent(id) };
+        }
         if stored.state != RecordState::Active {
             // The tombstone of a normal group has a new version, but is no registration.
             let same = before.registration().filter(|&id| self[id].answer == stored.answer);
@@ -265,6 +274,18 @@ impl Registrations {
             self[id].is_released = false;
         }
         Holding::answering(id)
+    }
+
+    /// Returns whether `stored` is the owner's record of the registration `id`, from which it has removed an
+    /// address without a new version.
+    #[inline]
+    fn has_lost_address(&self, id: RegistrationId, stored: &Stored, write: &Write) -> bool {
+        stored.kind == EntryKind::Multihomed
+            && !write.is_new_version
+            && [stored.owner, self[id].owner] == [write.own; 2]
+            && stored.version >= self[id].version
+            && stored.answer != self[id].answer
+            && self[id].answer != Answer::NONE
     }
 
     /// Returns whether the owner's new version `stored` registers the entry, and does not merely renumber,

@@ -169,7 +169,7 @@ impl Propagation {
             let text = self.describe_lack(&servers[wait.server].name, wait.entry, page);
             out.unfulfilled.insert(LAG.name.into(), text);
         }
-        self.disputes.report(&self.entries, servers, page, end, out);
+        self.disputes.report(&self.entries, &self.registrations, servers, page, end, out);
         // A server that was never sent anything had nothing to dispute.
         if self.waits.lag.has_arrival {
             out.examined(&DISPUTE_TIME, &[]);
@@ -388,8 +388,8 @@ impl Propagation {
         state
     }
 
-    /// Ends the lag of `entry` on all servers, because a dispute begins. `writer` is a server whose answer has
-    /// just changed, with the oldest change that it was behind until now.
+    /// Ends the lag of `entry` on all servers, because a dispute begins. `writer` is a server whose answer
+    /// has just changed, with the oldest change that it was behind until now.
     fn end_lag(&mut self, entry: EntryId, writer: Option<(usize, ChangeId)>, at: SimTime) {
         for &other in &self.started {
             let missed = match writer {
