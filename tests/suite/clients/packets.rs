@@ -97,12 +97,6 @@ pub(crate) fn query(id: u16, name: Name) -> Vec<u8> {
     packet
 }
 
-/// Returns `true` if a registration or a positive response is about a group name. Both end with an entry of
-/// flags and an address.
-pub(crate) fn is_group(packet: &[u8]) -> bool {
-    packet[packet.len() - 6] & 0x80 != 0
-}
-
 /// Returns the sorted addresses of a response. A negative query response has none, and nor has a request
 /// to wait.
 pub(crate) fn addresses(response: &[u8]) -> Vec<Ipv4Addr> {

@@ -10,7 +10,7 @@ mod excuses;
 mod exemptions;
 mod judge;
 pub(crate) mod network;
-mod random;
+pub(crate) mod random;
 pub(crate) mod scenario;
 mod values;
 

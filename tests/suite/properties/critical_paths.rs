@@ -4,7 +4,7 @@ use super::sites::{Sites, pick};
 use crate::harsh::network::Family;
 use crate::harsh::scenario::{FILES, Scenario};
 use crate::lab::{plan, run_default};
-use crate::support::campaign::for_each_scenario;
+use crate::support::campaign::{for_each_scenario, save_file};
 use std::sync::Arc;
 use winstorm_base::{RngFactory, RngStream, SimDuration};
 use winstorm_explore::{Diagnosis, TrialRunner};
@@ -144,11 +144,9 @@ fn generate(number: u64, random: &mut RngStream) -> (String, Arc<Plan>) {
 }
 
 /// Writes the scenario to the folder `WINSTORM_SAVE_SCENARIOS`, if that is set, as a blind trial needs.
-#[allow(clippy::disallowed_methods, reason = "the environment asks for the files")]
 fn save_on_request(number: u64, figure: &str, text: &str) {
-    let Some(folder) = std::env::var_os("WINSTORM_SAVE_SCENARIOS") else { return };
     let (name, text) = (format!("{number}.toml"), format!("# figure: {figure}\n{text}"));
     for (name, text) in FILES.into_iter().chain([(name.as_str(), text.as_str())]) {
-        std::fs::write(std::path::Path::new(&folder).join(name), text).expect("it is writable");
+        save_file(name, text);
     }
 }

@@ -4,5 +4,9 @@
 mod convergence;
 mod critical_paths;
 mod downtime;
+mod laws;
+mod oracle;
+mod outcomes;
 mod renaming;
 mod sites;
+mod weeks;

@@ -33,3 +33,11 @@ pub(crate) fn for_each_scenario<T: Send>(
     });
     results
 }
+
+/// Writes the file `name` to the folder `WINSTORM_SAVE_SCENARIOS`, if that is set.
+#[allow(clippy::disallowed_methods, reason = "the environment asks for the files")]
+pub(crate) fn save_file(name: &str, text: &str) {
+    if let Some(folder) = std::env::var_os("WINSTORM_SAVE_SCENARIOS") {
+        std::fs::write(std::path::Path::new(&folder).join(name), text).expect("it is writable");
+    }
+}

@@ -1,0 +1,261 @@
+//! The laws that the figures of waiting obey, on networks that run for days or weeks.
+
+use super::oracle::{Convergence, Oracle, Wait, longest};
+use super::outcomes::{Outcome, check_networks};
+use super::sites::{DURATION_S, SETTLED_S, Sites};
+use super::weeks::{DAY, HOUR, MINUTE, Week};
+use crate::harsh::random::Random;
+use crate::lab::{plan, run_default, run_plan, stop_at};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::{Metric, RunResult};
+
+/// The number of networks, unless the environment sets another.
+const NETWORKS: u64 = 24;
+/// The error of a figure that is due to rounding, in seconds.
+const PRECISION: f64 = 0.002;
+/// The time by which other records in the same pull can delay a record, in seconds.
+const TRANSFER: f64 = 15.0;
+const LAG: &str = "replication.lag";
+/// The ends of the names of the metrics whose largest value is the longest wait.
+const WAITS: &[&str] = &[
+    LAG,
+    ".convergence_time",
+    "failover.time",
+    "client.time_until_found",
+    ".downtime",
+    "browser.listing_time",
+    "browser.stale_time",
+    ".list_recovery_time",
+];
+
+#[test]
+fn nothing_that_happens_later_shortens_the_longest_wait() {
+    let check = |number| {
+        let mut week = Week::generate(number);
+        let moment = draw_moment(&week, &mut Random::new(number, "moment"));
+        let plain = plan(&week.text());
+        let mut early = waits(run_plan(&plain, stop_at(seconds(moment))));
+        // Another occurrence gives a fault another last end, from which its waits then count.
+        for (index, fault) in week.faults.iter().enumerate() {
+            if fault.repeats > 0 && fault.end() >= moment {
+                early.retain(|wait| !wait.name.starts_with(&format!("fault.f{index}.")));
+            }
+        }
+        let mut problems = shortened(&early, &run_default(&plain), moment, "a longer run");
+        week.add_step(moment + 1, "shut_down = 'clients'");
+        let morning = seconds(week.duration.min(moment + DAY));
+        let evening = run_plan(&plan(&week.text()), stop_at(morning));
+        problems.extend(shortened(&early, &evening, moment, "an evening"));
+        Outcome::of(&problems, early.iter().any(|wait| wait.is_lower_bound))
+    };
+    check_networks(NETWORKS, 30, check, |number| Week::generate(number).text());
+}
+
+#[test]
+fn nothing_that_happens_later_shortens_the_longest_downtime() {
+    let check = |number| {
+        let text = Sites::generate(number).text();
+        let moment = Random::new(number, "moment").between(SETTLED_S + 200, DURATION_S - 400);
+        let plain = plan(&text);
+        let early = waits(run_plan(&plain, stop_at(seconds(moment))));
+        let mut problems = shortened(&early, &run_default(&plain), moment, "a longer run");
+        let step = format!("step = [{{ at = '{}s', shut_down = 'pc-*' }}]", moment + 1);
+        problems.extend(shortened(
+            &early,
+            &run_default(&plan(&(text + &step))),
+            moment,
+            "an evening",
+        ));
+        let is_open = |wait: &Metric| wait.name.ends_with(".downtime") && wait.is_lower_bound;
+        Outcome::of(&problems, early.iter().any(is_open))
+    };
+    check_networks(NETWORKS, 10, check, |number| Sites::generate(number).text());
+}
+
+#[test]
+fn a_longer_cut_never_makes_a_change_arrive_sooner() {
+    let check = |number| {
+        let mut week = Week::with_one_cut(number);
+        let long = Oracle::run(&week.text(), None);
+        let long_end = week.faults[0].end();
+        let lasts = long_end - week.faults[0].at;
+        week.faults[0].lasts = Some(Random::new(number, "shorter").between(MINUTE, lasts - 1));
+        let short = Oracle::run(&week.text(), None);
+        let short_end = week.faults[0].end();
+
+        let mut problems = Vec::new();
+        let mut is_delayed = false;
+        let sooner = short.first_arrivals();
+        for (change, later) in long.first_arrivals() {
+            let Some(sooner) = sooner.get(&change) else { continue };
+            // A client that cannot reach its server may make another change.
+            if first_holder(sooner) != first_holder(&later) {
+                continue;
+            }
+            for (sooner, later) in sooner.iter().zip(later) {
+                is_delayed |= later > *sooner;
+                if sooner.since(later).as_secs_f64() > TRANSFER {
+                    problems.push(format!("{change:?} arrives at {later} instead of {sooner}"));
+                }
+            }
+        }
+        let converged =
+            |run: &Oracle, end| end as f64 + figure(&run.result, "fault.f0.convergence_time");
+        for (what, with_short, with_long) in [
+            ("the lag", figure(&short.result, LAG), figure(&long.result, LAG)),
+            ("the moment of convergence", converged(&short, short_end), converged(&long, long_end)),
+        ] {
+            if with_long + TRANSFER < with_short {
+                problems.push(format!("{what} is {with_long} s instead of {with_short} s"));
+            }
+        }
+        if let Some(first) = problems.first_mut() {
+            *first = format!("compared with a cut until {short_end} s, {first}");
+        }
+        Outcome::of(&problems, is_delayed)
+    };
+    check_networks(NETWORKS, 30, check, |number| Week::with_one_cut(number).text());
+}
+
+#[test]
+fn an_unrelated_name_in_permanent_dispute_changes_neither_figure() {
+    // Every server has the mapping in both runs, so that both have the same versions, pushes and packets.
+    let network = |number, is_disputed: bool| {
+        let mut week = Week::generate(number);
+        let newest = week.servers.len() - 1;
+        for (index, server) in week.servers.iter_mut().enumerate() {
+            let host = if is_disputed && index == newest { 251 } else { 250 };
+            server
+                .statics
+                .push(format!("{{ name = 'PLOTTER#20', addresses = ['10.1.0.{host}'] }}"));
+        }
+        for site in 1..=week.servers.len() {
+            week.add_step(HOUR, &format!("replicate.on = 'wins-{site}'"));
+        }
+        week
+    };
+    let check = |number| {
+        let week = network(number, true);
+        let disputed = Oracle::run(&week.text(), None);
+        let first_fault = week.faults.iter().map(|fault| seconds(fault.at)).min();
+        let is_permanent = |dispute: &Wait| {
+            dispute.about.starts_with("PLOTTER")
+                && Some(dispute.from) < first_fault
+                && dispute.is_cut_short
+        };
+        if !disputed.disputes().iter().any(is_permanent) {
+            return Outcome::LeftOut("the dispute begins after a fault, or a loss interrupts it");
+        }
+        let agreed = run_default(&plan(&network(number, false).text()));
+        let mut problems = Vec::new();
+        let mut has_convergence = false;
+        let convergence_times =
+            disputed.faults().map(|label| format!("fault.{label}.convergence_time"));
+        for name in convergence_times.chain([LAG.into()]) {
+            let (with, without) = (disputed.result.metric(&name), agreed.metric(&name));
+            has_convergence |= name != LAG && without.is_some_and(|time| !time.is_lower_bound);
+            if show(with) != show(without) {
+                problems.push(format!("{name} is {} instead of {}", show(with), show(without)));
+            }
+        }
+        Outcome::of(&problems, has_convergence)
+    };
+    check_networks(NETWORKS, 25, check, |number| network(number, true).text());
+}
+
+#[test]
+fn both_figures_equal_the_independent_calculation() {
+    let check = |number| {
+        let week = Week::generate(number);
+        // One long wait hides all others, so half of the runs end early.
+        let random = &mut Random::new(number, "end");
+        let until = random.one_in(2).then(|| seconds(draw_moment(&week, random)));
+        compare_with_oracle(&week.text(), until)
+    };
+    check_networks(2 * NETWORKS, 90, check, |number| Week::generate(number).text());
+}
+
+/// Compares the lag, the convergence times and the longest dispute of a run with those of the oracle.
+pub(super) fn compare_with_oracle(text: &str, until: Option<SimTime>) -> Outcome {
+    let oracle = Oracle::run(text, until);
+    let lag = oracle.lag();
+    let is_exercised = lag.seconds() > 0.0;
+    let mut problems = Vec::new();
+    let mut expected = vec![(LAG.to_string(), lag)];
+    expected.push(("replication.dispute_time".into(), longest(oracle.disputes())));
+    for label in oracle.faults() {
+        let name = format!("fault.{label}.convergence_time");
+        match (oracle.convergence(label), oracle.result.metric(&name)) {
+            (Convergence::Measured(wait), Some(_)) => expected.push((name, wait)),
+            (Convergence::Measured(wait), None) => {
+                problems.push(format!("{name} is absent, not {wait}"))
+            }
+            (Convergence::Absent | Convergence::NeverExact, None) => {}
+            (Convergence::NeverExact, Some(time)) if time.is_lower_bound => {}
+            (_, time) => problems.push(format!("{name} is {} without a last end", show(time))),
+        }
+    }
+    for (name, wait) in expected {
+        let metric = oracle.result.metric(&name);
+        let is_lower_bound = metric.is_some_and(|metric| metric.is_lower_bound);
+        let error = (figure(&oracle.result, &name) - wait.seconds()).abs();
+        if error > PRECISION || is_lower_bound != wait.is_cut_short {
+            problems.push(format!("{name} is {}, not {wait}", show(metric)));
+        }
+    }
+    if let (Some(until), Some(first)) = (until, problems.first_mut()) {
+        *first = format!("until {} s, {first}", until.as_secs_f64());
+    }
+    Outcome::of(&problems, is_exercised)
+}
+
+/// Returns a moment at which waits are likely to be open: during a fault, or soon after one.
+fn draw_moment(week: &Week, random: &mut Random) -> u64 {
+    let fault = random.pick(&week.faults);
+    let moment = match fault.lasts {
+        None => random.between(fault.at + 1, week.duration),
+        Some(_) if random.one_in(2) => random.between(fault.at + 1, fault.end()),
+        Some(_) => fault.end() + random.any_magnitude(MINUTE, 12 * HOUR),
+    };
+    moment.min(week.duration - MINUTE)
+}
+
+fn waits(result: RunResult) -> Vec<Metric> {
+    let is_wait = |metric: &Metric| WAITS.iter().any(|end| metric.name.ends_with(end));
+    result.metrics.into_iter().filter(is_wait).collect()
+}
+
+/// Describes each of the `early` waits, from a run that ended at `moment`, that is shorter in `later`.
+fn shortened(early: &[Metric], later: &RunResult, moment: u64, cause: &str) -> Vec<String> {
+    let mut problems = Vec::new();
+    for wait in early {
+        if figure(later, &wait.name) + PRECISION < wait.max {
+            let (before, after) = (show(Some(wait)), show(later.metric(&wait.name)));
+            problems
+                .push(format!("{} is {before} at {moment} s, but {after} with {cause}", wait.name));
+        }
+    }
+    problems
+}
+
+/// Returns the server that has a change first, and the time.
+fn first_holder(arrivals: &[SimTime]) -> Option<(usize, &SimTime)> {
+    arrivals.iter().enumerate().min_by_key(|&(_, at)| at)
+}
+
+/// Returns the largest value of a metric, or zero without any.
+fn figure(result: &RunResult, name: &str) -> f64 {
+    result.metric(name).map_or(0.0, |metric| metric.max)
+}
+
+fn show(metric: Option<&Metric>) -> String {
+    match metric {
+        Some(metric) if metric.is_lower_bound => format!("at least {:.3} s", metric.max),
+        Some(metric) => format!("{:.3} s", metric.max),
+        None => "absent".into(),
+    }
+}
+
+fn seconds(count: u64) -> SimTime {
+    SimTime::ZERO + SimDuration::from_secs(count)
+}
