@@ -75,8 +75,7 @@ impl Oracle {
         let mut oracle = Oracle { result, log, scenario, end, units: BTreeMap::new() };
         let erasures = oracle.erasures();
         for (key, entries) in &oracle.log.names {
-            for unit in answers::units(entries) {
-                let moments = answers::moments(unit, entries, &oracle.log, &erasures);
+            for (unit, moments) in answers::moments(entries, &oracle.log, &erasures) {
                 oracle.units.insert((key.clone(), unit), moments);
             }
         }

@@ -94,10 +94,46 @@ struct Replay<'a> {
     holders: Vec<Holder>,
     /// The oldest comes first.
     registrations: Vec<Registration>,
+    moments: Vec<Moment>,
+}
+
+/// Returns the states of each unit of the name that has `entries`, in order. Several can have the same time.
+pub(super) fn moments(
+    entries: &[Entry],
+    log: &Log,
+    erasures: &[Erasure],
+) -> Vec<(Unit, Vec<Moment>)> {
+    let mut replays = Vec::new();
+    for unit in units(entries) {
+        let holders = vec![Holder::default(); log.servers.len()];
+        replays.push(Replay { unit, log, holders, registrations: Vec::new(), moments: Vec::new() });
+    }
+    for (at, server, step) in steps(entries, log, erasures) {
+        let is_arrival =
+            matches!(step, Step::Logged(Event::Stored { cause: Cause::Replication, .. }));
+        let mut moments = Vec::new();
+        for replay in &mut replays {
+            replay.apply(server, &step);
+            moments.push(replay.moment(at, is_arrival.then_some(server)));
+        }
+        // A dispute about one member is a dispute about the name.
+        let is_disputed = moments.iter().any(|moment| moment.is_disputed);
+        for (replay, moment) in replays.iter_mut().zip(moments) {
+            let is_same = replay.moments.last().is_some_and(|last| {
+                last.right == moment.right
+                    && last.answers == moment.answers
+                    && last.is_disputed == is_disputed
+            });
+            if !is_same || matches!(step, Step::FirstStart) {
+                replay.moments.push(Moment { is_disputed, ..moment });
+            }
+        }
+    }
+    replays.into_iter().map(|replay| (replay.unit, replay.moments)).collect()
 }
 
 /// Returns the units of the name that has `entries`.
-pub(super) fn units(entries: &[Entry]) -> BTreeSet<Unit> {
+fn units(entries: &[Entry]) -> BTreeSet<Unit> {
     let mut units = BTreeSet::new();
     for entry in entries {
         match &entry.event {
@@ -109,33 +145,6 @@ pub(super) fn units(entries: &[Entry]) -> BTreeSet<Unit> {
         }
     }
     units
-}
-
-/// Returns the states of `unit`, in order. Several can have the same time.
-pub(super) fn moments(
-    unit: Unit,
-    entries: &[Entry],
-    log: &Log,
-    erasures: &[Erasure],
-) -> Vec<Moment> {
-    let holders = vec![Holder::default(); log.servers.len()];
-    let mut replay = Replay { unit, log, holders, registrations: Vec::new() };
-    let mut moments: Vec<Moment> = Vec::new();
-    for (at, server, step) in steps(entries, log, erasures) {
-        replay.apply(server, &step);
-        let is_arrival =
-            matches!(step, Step::Logged(Event::Stored { cause: Cause::Replication, .. }));
-        let moment = replay.moment(at, is_arrival.then_some(server));
-        let is_same = moments.last().is_some_and(|last| {
-            last.right == moment.right
-                && last.answers == moment.answers
-                && last.is_disputed == moment.is_disputed
-        });
-        if !is_same || matches!(step, Step::FirstStart) {
-            moments.push(moment);
-        }
-    }
-    moments
 }
 
 /// Returns the `entries` with their servers, in the order of the times at which they count.
