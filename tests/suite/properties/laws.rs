@@ -141,7 +141,7 @@ fn an_unrelated_name_in_permanent_dispute_changes_neither_figure() {
         let is_permanent = |dispute: &Wait| {
             dispute.about.starts_with("PLOTTER")
                 && Some(dispute.from) < first_fault
-                && dispute.is_cut_short
+                && dispute.until == seconds(week.duration)
         };
         if !disputed.disputes().iter().any(is_permanent) {
             return Outcome::LeftOut("the dispute begins after a fault, or a loss interrupts it");

@@ -41,7 +41,7 @@ pub(super) struct Wait {
 pub(super) enum Convergence {
     /// The fault had no effect, or its only end is not within the run.
     Absent,
-    /// The fault never ends or still repeats, so its figure is absent or a lower bound.
+    /// The fault never ends, or repeats and is active at the end, so its figure is absent or a lower bound.
     NeverExact,
     Measured(Wait),
 }
@@ -105,7 +105,7 @@ impl Oracle {
         let from = moments[0].at;
         for (index, moment) in moments.iter().enumerate() {
             if moment.is_disputed || has_caught_up(&moment.answers[server], &moments[..=index]) {
-                let is_cut_short = !moment.is_disputed && moment.arrival != Some(server);
+                let is_cut_short = !moment.is_disputed && !moment.is_arrival;
                 return Wait { from, until: moment.at, is_cut_short, about: String::new() };
             }
         }
@@ -117,7 +117,8 @@ impl Oracle {
         let mut disputes = Vec::new();
         for (unit, moments) in &self.units {
             for (from, until) in periods(moments, |index| moments[index].is_disputed) {
-                let (until, is_cut_short) = (until.map_or(self.end, |end| end.at), until.is_none());
+                let is_cut_short = until.is_none_or(|end| !end.is_arrival);
+                let until = until.map_or(self.end, |end| end.at);
                 disputes.push(Wait { from, until, is_cut_short, about: describe(unit) });
             }
         }
@@ -132,13 +133,12 @@ impl Oracle {
     /// Returns the convergence time of the fault `label`, which must stop or separate servers.
     pub(super) fn convergence(&self, label: &str) -> Convergence {
         let fault = self.fault(label);
-        let repeats = fault.contains_key("every")
-            && time_of(fault, "until").is_none_or(|until| until > self.end);
+
         let spans = Vec::from_iter(self.spans().filter(|span| span.name == label));
         let (Some(first), Some(last)) = (spans.first(), spans.last()) else {
             return Convergence::Absent;
         };
-        if last.until < self.end && !repeats {
+        if last.until < self.end {
             Convergence::Measured(self.catch_up(first.from, last.until))
         } else if fault.contains_key("lasts") && !fault.contains_key("every") {
             Convergence::Absent
@@ -178,7 +178,7 @@ impl Oracle {
                     obstacles.push(Wait {
                         from,
                         until: end.map_or(self.end, |end| end.at),
-                        is_cut_short: end.is_none_or(|end| end.arrival != Some(index)),
+                        is_cut_short: end.is_none_or(|end| !end.is_arrival),
                         about: format!("{} on {}", describe(unit), server.name),
                     });
                 }
@@ -232,9 +232,7 @@ impl Oracle {
         for moments in self.units.values() {
             for pair in moments.windows(2) {
                 let (old, new) = (&pair[0].answers[server], &pair[1].answers[server]);
-                if old != new
-                    && (pair[1].arrival == Some(server) || !old.is_empty() && !new.is_empty())
-                {
+                if old != new && (pair[1].is_arrival || !old.is_empty() && !new.is_empty()) {
                     times.push(pair[1].at);
                 }
             }

@@ -27,8 +27,8 @@ pub(super) struct Moment {
     pub right: Option<Answer>,
     /// The answer of each server.
     pub answers: Vec<Answer>,
-    /// The server whose record replication has just changed, if any.
-    pub arrival: Option<usize>,
+    /// Whether a replica, a verification or a conflict has led to this state.
+    pub is_arrival: bool,
     pub is_disputed: bool,
 }
 
@@ -114,7 +114,7 @@ pub(super) fn moments(
         let mut moments = Vec::new();
         for replay in &mut replays {
             replay.apply(server, &step);
-            moments.push(replay.moment(at, is_arrival.then_some(server)));
+            moments.push(replay.moment(at, is_arrival));
         }
         // A dispute about one member is a dispute about the name.
         let is_disputed = moments.iter().any(|moment| moment.is_disputed);
@@ -240,9 +240,15 @@ impl Replay<'_> {
             }
             Step::Logged(Event::Lost { .. }) | Step::FirstStart => {}
             Step::Loss(record) => {
-                holder.record.clone_from(record);
-                holder.sent.clear();
-                holder.withheld.clear();
+                let old = std::mem::replace(&mut holder.record, record.clone());
+                // Another version of the same registration is no loss.
+                let carried = |record: &Option<NameRecord>| {
+                    self.registration_with(unit.identity(record.as_ref()))
+                };
+                if carried(&old) != carried(record) {
+                    self.holders[server].sent.clear();
+                    self.holders[server].withheld.clear();
+                }
             }
             Step::KnownLoss(record) => holder.presumed.clone_from(record),
             Step::Unknown => holder.is_unknown = true,
@@ -291,11 +297,14 @@ impl Replay<'_> {
                 registration.fate = Fate::Ended(vec![identity]);
             }
         } else if is_registration_request {
-            let mut identities = vec![identity];
-            if let Some(earlier) = earlier.filter(|_| !has_new_version) {
-                identities = self.registrations.remove(earlier).identities;
+            match earlier.filter(|_| !has_new_version) {
+                // The host has returned to a server that still has its record.
+                Some(earlier) => {
+                    let earlier = self.registrations.remove(earlier);
+                    self.registrations.push(Registration { fate: Fate::Stands, ..earlier });
+                }
+                None => self.register(server, answer, identity),
             }
-            self.register(server, answer, identities);
         } else if has_new_version {
             let is_renumbering = keeps_answer && self.right().0 != Some(Answer::new());
             match earlier {
@@ -303,7 +312,7 @@ impl Replay<'_> {
                     self.registrations[earlier].identities.push(identity)
                 }
                 _ if is_renumbering => {}
-                _ => self.register(server, answer, vec![identity]),
+                _ => self.register(server, answer, identity),
             }
         } else if let Some(earlier) = earlier
             && own_old.is_some_and(|old| old.version == new.version && old.is_active())
@@ -336,12 +345,7 @@ impl Replay<'_> {
         if registers && after.as_ref() == Some(&own) {
             let last = self.registrations.last();
             if last.is_none_or(|last| last.owner != server || last.fate != Fate::Stands) {
-                // The lists that were sent so far had an earlier registration of the member.
-                for holder in &mut self.holders {
-                    holder.sent.remove(&own);
-                    holder.withheld.remove(&own);
-                }
-                self.register(server, Answer::from([member]), vec![own]);
+                self.register(server, Answer::from([member]), own);
             }
             return;
         }
@@ -358,7 +362,13 @@ impl Replay<'_> {
         }
     }
 
-    fn register(&mut self, owner: usize, answer: Answer, identities: Vec<Identity>) {
+    fn register(&mut self, owner: usize, answer: Answer, identity: Identity) {
+        // What was sent so far was an earlier registration, even if the version is used again.
+        for holder in &mut self.holders {
+            holder.sent.remove(&identity);
+            holder.withheld.remove(&identity);
+        }
+        let identities = vec![identity];
         self.registrations.push(Registration { owner, answer, identities, fate: Fate::Stands });
     }
 
@@ -401,9 +411,9 @@ impl Replay<'_> {
         (Some(answers.find(|answer| !answer.is_empty()).unwrap_or_default()), &[])
     }
 
-    fn moment(&self, at: SimTime, arrival: Option<usize>) -> Moment {
+    fn moment(&self, at: SimTime, is_arrival: bool) -> Moment {
         let (right, carriers) = self.right();
-        let mut moment = Moment { at, right, answers: Vec::new(), arrival, is_disputed: false };
+        let mut moment = Moment { at, right, answers: Vec::new(), is_arrival, is_disputed: false };
         for holder in &self.holders {
             let answer = self.unit.answer(holder.record.as_ref());
             if moment.right.as_ref().is_some_and(|right| *right != answer) {

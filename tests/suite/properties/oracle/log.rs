@@ -15,7 +15,7 @@ use winstorm_netbios::host::operations::NetbiosHostExt;
 use winstorm_netbios::host::wins_events::WinsProtocolEvent;
 use winstorm_netbios::keys::servers::WinsPlanExt;
 use winstorm_netbios::wins::replication::from_wire;
-use winstorm_netbios::wins::{Core, NameRecord, Observation, Owner, RecordState, RequestKind};
+use winstorm_netbios::wins::{Core, NameRecord, Observation, Owner, RequestKind};
 use winstorm_netbios::wire::replication::{OwnerRecord, ReplicaRecord, ReplicationBody};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{History, Instrumentation, Plan, Plugin, Plugins, Recording};
@@ -148,14 +148,22 @@ struct State {
     table: BTreeMap<Key, NameRecord>,
     /// What the server has reported in the current kernel event.
     events: Vec<WinsProtocolEvent>,
-    /// The last map that each partner has sent to the server.
+    /// The owners whose records the server never pulls.
+    banned: Vec<Ipv4Addr>,
+    /// The map that each partner has sent, until the server has planned its pull.
     maps: BTreeMap<Ipv4Addr, Vec<OwnerRecord>>,
     /// The server's last request for records to each partner.
     requests: BTreeMap<Ipv4Addr, OwnerRecord>,
-    /// The last records that each partner has sent to the server, with the request for them.
-    responses: BTreeMap<Ipv4Addr, (OwnerRecord, Vec<ReplicaRecord>)>,
+    /// The last records that each partner has sent to the server, with their owner.
+    responses: BTreeMap<Ipv4Addr, (Owner, Vec<ReplicaRecord>)>,
     /// The replicas that wait for a challenge or for a version ID.
     undecided: Vec<NameRecord>,
+    /// The name of each challenge in progress.
+    challenges: Vec<NetbiosName>,
+    /// The names that wait for a version ID.
+    postponed: BTreeSet<NetbiosName>,
+    /// The names that the server released as it shut down, too late for its table to be read.
+    last_releases: BTreeMap<NetbiosName, Ipv4Addr>,
 }
 
 impl Capture for Tap {
@@ -235,14 +243,25 @@ impl Recorder {
             }
             ReplicationBody::RecordsRequest(range) => {
                 self.states[sender].requests.insert(to, range);
+                self.log_banned_records(sender, at);
                 let mut pulls = self.log.pulls.iter_mut();
                 if let Some(pull) = pulls.rfind(|pull| (pull.puller, pull.partner) == (from, to)) {
                     pull.requested_at = at;
                 }
             }
             ReplicationBody::RecordsResponse(records) => {
-                let state = &mut self.states[receiver];
-                state.responses.insert(from, (state.requests[&from], records));
+                let range = self.states[receiver].requests[&from];
+                // A partner that sends only dynamic records leaves the static ones out of the range.
+                for (key, record) in &self.states[sender].table {
+                    if record.is_static()
+                        && record.owner.0 == range.owner
+                        && (range.version_min..=range.version_max).contains(&record.version.0)
+                        && !records.iter().any(|wire| wire.version == record.version.0)
+                    {
+                        self.log.add(key.clone(), at, receiver, Event::Withheld(record.clone()));
+                    }
+                }
+                self.states[receiver].responses.insert(from, (Owner(range.owner), records));
             }
             _ => {}
         }
@@ -250,43 +269,52 @@ impl Recorder {
 
     /// Logs what `server` has done in the current kernel event.
     fn on_events(&mut self, server: usize, run: &Recording<'_>) {
-        let events = std::mem::take(&mut self.states[server].events);
-        if events.contains(&WinsProtocolEvent::Down) {
-            self.log.servers[server].stopped_at = Some(run.now);
-            self.states[server].undecided.clear();
-        }
-        let Some(wins) = run.world.host(self.log.servers[server].host).wins() else { return };
+        let state = &mut self.states[server];
+        let events = std::mem::take(&mut state.events);
         let mut seen = Vec::new();
         for event in &events {
             if let WinsProtocolEvent::Observed(observation) = event {
+                state.follow(observation);
                 seen.push(*observation);
             }
         }
-        if !events.iter().all(leaves_table_alone) {
-            self.compare_table(server, wins.core(), &seen, run.now);
+        if events.contains(&WinsProtocolEvent::Down) {
+            self.log.servers[server].stopped_at = Some(run.now);
+            *state = State { table: std::mem::take(&mut state.table), ..State::default() };
+            for observation in &seen {
+                if let Observation::Releasing { name, from } = *observation {
+                    state.last_releases.insert(name, from);
+                }
+            }
         }
-        for replica in std::mem::take(&mut self.states[server].undecided) {
-            let is_decided = decision_on(replica.name, &seen) == Some(true);
-            self.on_replica(server, replica, is_decided, run.now);
+        let Some(wins) = run.world.host(self.log.servers[server].host).wins() else { return };
+        let core = wins.core();
+        state.banned.clone_from(&core.profile.persona_non_grata);
+        if !events.iter().all(leaves_table_alone) {
+            self.compare_table(server, core, &seen, run.now);
         }
         for observation in &seen {
             match *observation {
                 Observation::Pulled { from, records, .. } => {
-                    for replica in self.read_response(server, from, records, wins.core(), run.now) {
-                        let is_decided = decision_on(replica.name, &seen) != Some(false);
-                        self.on_replica(server, replica, is_decided, run.now);
-                    }
+                    self.states[server].take_response(from, records, core);
                 }
-                Observation::PullCompleted { partner } => {
-                    self.on_pull_completed(server, partner, wins.core(), run.now);
-                }
+                Observation::PullCompleted { .. } => self.log_banned_records(server, run.now),
                 _ => {}
             }
+        }
+        let State { undecided, challenges, postponed, .. } = &mut self.states[server];
+        let is_decided = |replica: &mut NameRecord| {
+            !challenges.contains(&replica.name) && !postponed.contains(&replica.name)
+        };
+        for replica in undecided.extract_if(.., is_decided) {
+            let key = (replica.name, replica.scope.clone());
+            self.log.add(key, run.now, server, Event::Received(replica));
         }
     }
 
     fn compare_table(&mut self, server: usize, core: &Core, seen: &[Observation], now: SimTime) {
         let stopped_at = self.log.servers[server].stopped_at.take();
+        let last_releases = std::mem::take(&mut self.states[server].last_releases);
         let table = &mut self.states[server].table;
         let mut changes = Vec::new();
         let mut kept = 0;
@@ -316,85 +344,64 @@ impl Recorder {
             let is_edit = self.edits.contains(&now);
             let cause = cause_of(key.0, old.as_ref(), record.as_ref(), seen, is_edit);
             let is_registration = matches!(cause, Cause::Request { is_refresh: false, .. });
+            let is_own = |record: &NameRecord| record.owner == core.own;
+            let was_replica = old.as_ref().is_some_and(|old| !is_own(old));
+            let is_inactive = record.as_ref().is_some_and(|new| is_own(new) && !new.is_active());
+            let last_release = last_releases.get(&key.0).filter(|_| is_inactive);
             if old.map(without_stamps) == record.clone().map(without_stamps) && !is_registration {
                 continue;
             }
-            let event = match stopped_at {
-                Some(stopped_at) if !has_new_version => Event::Lost { record, stopped_at },
+            let event = match (stopped_at, last_release) {
+                // Like a loss by a power cut, such a release counts only once the restart shows it.
+                (_, Some(&from)) => Event::Stored {
+                    record,
+                    cause: Cause::Release(from),
+                    has_new_version: was_replica,
+                },
+                (Some(stopped_at), None) if !has_new_version => Event::Lost { record, stopped_at },
                 _ => Event::Stored { record, cause, has_new_version },
             };
             self.log.add(key, now, server, event);
         }
     }
 
-    /// Returns the `count` records that `server` has pulled from the partner at `from`, and logs those that
-    /// the partner has left out.
-    fn read_response(
-        &mut self,
-        server: usize,
-        from: Ipv4Addr,
-        count: u32,
-        core: &Core,
-        now: SimTime,
-    ) -> Vec<NameRecord> {
-        let state = &mut self.states[server];
-        let (range, response) =
-            state.responses.remove(&from).expect("the capture has the response");
-        assert_eq!(response.len(), count as usize, "the capture has another response");
-        let owner = Owner(range.owner);
-        // A partner that sends only dynamic records leaves the static ones out of the range.
-        for (key, record) in &self.states[self.log.server_at(from)].table {
-            if record.is_static()
-                && record.owner == owner
-                && (range.version_min..=range.version_max).contains(&record.version.0)
-                && !response.iter().any(|wire| wire.version == record.version.0)
-            {
-                self.log.add(key.clone(), now, server, Event::Withheld(record.clone()));
-            }
-        }
-        let convert = |wire| from_wire(wire, owner, &core.profile, WallTime::default());
-        response.iter().filter_map(convert).collect()
-    }
-
-    /// Logs the records that `partner` has offered, but whose owner `server` bans.
-    fn on_pull_completed(&mut self, server: usize, partner: Ipv4Addr, core: &Core, now: SimTime) {
-        for offer in &self.states[server].maps[&partner] {
-            if !core.profile.persona_non_grata.contains(&offer.owner) {
+    /// Logs the records that partners have offered to `server`, but whose owner it bans.
+    fn log_banned_records(&mut self, server: usize, now: SimTime) {
+        for offer in std::mem::take(&mut self.states[server].maps).into_values().flatten() {
+            if !self.states[server].banned.contains(&offer.owner) {
                 continue;
             }
-            for (key, record) in &self.states[self.log.server_at(partner)].table {
-                if record.owner.0 == offer.owner
-                    && record.version.0 <= offer.version_max
-                    && record.state != RecordState::Released
-                {
+            for (key, record) in self.states.iter().flat_map(|state| &state.table) {
+                if record.owner.0 == offer.owner && record.version.0 <= offer.version_max {
                     self.log.add(key.clone(), now, server, Event::Withheld(record.clone()));
                 }
             }
         }
     }
-
-    fn on_replica(&mut self, server: usize, replica: NameRecord, is_decided: bool, now: SimTime) {
-        if is_decided {
-            let key = (replica.name, replica.scope.clone());
-            self.log.add(key, now, server, Event::Received(replica));
-        } else {
-            self.states[server].undecided.push(replica);
-        }
-    }
 }
 
-/// Returns whether the observations `seen` make or postpone a decision about `name`, if they do either.
-fn decision_on(name: NetbiosName, seen: &[Observation]) -> Option<bool> {
-    use Observation::*;
-    seen.iter().rev().find_map(|observation| match *observation {
-        ChallengeBegan { name: other } | NoVersion { name: other } => {
-            (other == name).then_some(false)
+impl State {
+    fn follow(&mut self, observation: &Observation) {
+        match *observation {
+            Observation::ChallengeBegan { name } => self.challenges.push(name),
+            Observation::ChallengeEnded { name, .. } => {
+                let index = self.challenges.iter().position(|&other| other == name);
+                self.challenges.remove(index.expect("the challenge has begun"));
+            }
+            Observation::NoVersion { name } => _ = self.postponed.insert(name),
+            Observation::VersionAssigned { name, .. } => _ = self.postponed.remove(&name),
+            _ => {}
         }
-        ChallengeEnded { name: other, .. } | VersionAssigned { name: other, .. } => {
-            (other == name).then_some(true)
+    }
+
+    /// Adds the `count` records that the server has pulled from the partner at `from` to the undecided ones.
+    fn take_response(&mut self, from: Ipv4Addr, count: u32, core: &Core) {
+        let (owner, response) = self.responses.remove(&from).expect("the capture has the response");
+        assert_eq!(response.len(), count as usize, "the capture has another response");
+        for wire in &response {
+            self.undecided.extend(from_wire(wire, owner, &core.profile, WallTime::default()));
         }
-        _ => None,
-    })
+    }
 }
 
 /// Returns `true` for the most frequent events, after which a comparison of the table would waste time.
