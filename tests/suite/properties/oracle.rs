@@ -244,13 +244,18 @@ impl Oracle {
         let mut erasures = Vec::new();
         for span in self.spans() {
             let fault = self.fault(&span.name);
-            let erases = fault.contains_key("wipe") || fault.contains_key("restore");
+            let image = match fault.get("restore").and_then(toml::Value::as_table) {
+                Some(restore) => time_of(restore, "image").expect("a restore has an image"),
+                None if fault.contains_key("wipe") => SimTime::ZERO,
+                None => continue,
+            };
             for (server, own) in self.log.servers.iter().enumerate() {
-                if erases && span.hosts.contains(&own.host) {
-                    erasures.push(Erasure { server, at: span.from });
+                if span.hosts.contains(&own.host) {
+                    erasures.push(Erasure { server, at: span.from, image });
                 }
             }
         }
+        erasures.sort_by_key(|erasure| erasure.at);
         erasures
     }
 

@@ -214,14 +214,14 @@ impl Week {
                  browser = {browser}, nbt = {{ {servers}, {names} }} }}"
             ));
             // Some PCs are retired, so that their records become tombstones.
-            let days = if random.one_in(3) { random.between(1, 3) } else { u64::MAX };
-            for day in (0..days.min(self.duration / DAY + 1)).filter(|day| day % 7 < 5) {
-                if day > 0 {
-                    let morning = day * DAY + random.between(7 * HOUR, 9 * HOUR);
-                    self.add_step(morning, &format!("boot = 'pc-{pc}'"));
-                }
-                let evening = day * DAY + random.between(17 * HOUR, 19 * HOUR);
+            if random.one_in(3) {
+                let evening = random.between(0, 2) * DAY + random.between(17 * HOUR, 19 * HOUR);
                 self.add_step(evening, &format!("shut_down = 'pc-{pc}'"));
+            } else {
+                self.lines.push(format!(
+                    "workload.day-{pc}.routine = {{ hosts = 'pc-{pc}', starts = '07:00..09:00', \
+                     stops = '17:00..19:00', off_on = ['Saturday', 'Sunday'] }}"
+                ));
             }
         }
         self.lines.push(format!(

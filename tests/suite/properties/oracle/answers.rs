@@ -32,11 +32,13 @@ pub(super) struct Moment {
     pub is_disputed: bool,
 }
 
-/// The time at which a fault wiped or restored the disk of a server.
+/// A wipe or a restore of the disk of a server.
 #[derive(Copy, Clone)]
 pub(super) struct Erasure {
     pub server: usize,
     pub at: SimTime,
+    /// The time whose records the disk then has. It is zero for a wipe.
+    pub image: SimTime,
 }
 
 /// The identity by which a server is known to hold a change, or to have been sent it.
@@ -49,6 +51,8 @@ enum Identity {
 }
 
 struct Registration {
+    /// Counts the unit's registrations in the order in which they were first made.
+    number: usize,
     owner: usize,
     answer: Answer,
     /// The records that carry the registration. Renumbering adds one.
@@ -69,11 +73,11 @@ enum Fate {
 #[derive(Clone, Default)]
 struct Holder {
     record: Option<NameRecord>,
-    /// The record that counts for the right answer. It differs from `record` after a power cut, until the
-    /// restart shows the loss.
+    /// The record that counts for the right answer and for disputes. It differs from `record` after a power
+    /// cut, until the restart shows the loss.
     presumed: Option<NameRecord>,
-    /// Whether the disk was erased, and the run ends before the server shows what is left.
-    is_unknown: bool,
+    /// The number of the right registration, while the server disputes it.
+    disputed: Option<usize>,
     sent: BTreeSet<Identity>,
     withheld: BTreeSet<Identity>,
 }
@@ -82,10 +86,9 @@ enum Step<'a> {
     Logged(&'a Event),
     FirstStart,
     /// The server itself is without its record.
-    Loss(&'a Option<NameRecord>),
-    /// The loss counts for the right answer.
-    KnownLoss(&'a Option<NameRecord>),
-    Unknown,
+    Loss(Option<&'a NameRecord>),
+    /// The loss counts for the other servers too.
+    KnownLoss(Option<&'a NameRecord>),
 }
 
 struct Replay<'a> {
@@ -153,17 +156,10 @@ fn steps<'a>(
     log: &Log,
     erasures: &[Erasure],
 ) -> Vec<(SimTime, usize, Step<'a>)> {
-    let erased_at = |server: usize, stopped_at: SimTime, started_at: SimTime| {
-        let own = erasures.iter().filter(|erasure| erasure.server == server);
-        own.map(|erasure| erasure.at).find(|at| (stopped_at..started_at).contains(at))
-    };
     let mut steps = Vec::new();
     for (index, server) in log.servers.iter().enumerate() {
         if server.first_start() < SimTime::MAX {
             steps.push((server.first_start(), index, Step::FirstStart));
-        }
-        if let Some(at) = server.stopped_at.and_then(|at| erased_at(index, at, SimTime::MAX)) {
-            steps.push((at, index, Step::Unknown));
         }
     }
     for &Entry { at, server, ref event } in entries {
@@ -171,11 +167,30 @@ fn steps<'a>(
             steps.push((at, server, Step::Logged(event)));
             continue;
         };
-        steps.push((*stopped_at, server, Step::Loss(record)));
-        let known_at = erased_at(server, *stopped_at, at).unwrap_or(at);
-        steps.push((known_at, server, Step::KnownLoss(record)));
+        let explains = |own: &Erasure| own.server == server && (*stopped_at..at).contains(&own.at);
+        // After an erasure, the restart only corrects what was expected of the disk.
+        let lost_at = if erasures.iter().any(explains) { at } else { *stopped_at };
+        steps.push((lost_at, server, Step::Loss(record.as_ref())));
+        steps.push((at, server, Step::KnownLoss(record.as_ref())));
     }
     steps.sort_by_key(|&(at, ..)| at);
+    // The run may end before the server starts again, so its records are taken from its past.
+    for &Erasure { server, at, image } in erasures {
+        let Some(&stop) = log.servers[server].stops.iter().rfind(|&&stop| stop <= at) else {
+            continue;
+        };
+        let mut record = None;
+        for (_, _, step) in steps.iter().filter(|step| step.0 <= image && step.1 == server) {
+            match *step {
+                Step::Logged(Event::Stored { record: stored, .. }) => record = stored.as_ref(),
+                Step::Loss(left) | Step::KnownLoss(left) => record = left,
+                Step::Logged(_) | Step::FirstStart => {}
+            }
+        }
+        steps.push((stop, server, Step::Loss(record)));
+        steps.push((at, server, Step::KnownLoss(record)));
+        steps.sort_by_key(|&(at, ..)| at);
+    }
     steps
 }
 
@@ -224,7 +239,6 @@ impl Replay<'_> {
         match *step {
             Step::Logged(Event::Stored { record, cause, has_new_version }) => {
                 let old = std::mem::replace(&mut holder.record, record.clone());
-                holder.presumed.clone_from(record);
                 holder.sent.extend(old.iter().flat_map(|old| unit.identities(old)));
                 let (old, new) = (old.as_ref(), record.as_ref());
                 match unit {
@@ -233,25 +247,26 @@ impl Replay<'_> {
                         self.change_member(address, server, (old, new), cause, *has_new_version);
                     }
                 }
+                self.holders[server].presumed.clone_from(record);
             }
             Step::Logged(Event::Received(record)) => holder.sent.extend(unit.identities(record)),
             Step::Logged(Event::Withheld(record)) => {
                 holder.withheld.extend(unit.identities(record))
             }
             Step::Logged(Event::Lost { .. }) | Step::FirstStart => {}
-            Step::Loss(record) => {
-                let old = std::mem::replace(&mut holder.record, record.clone());
+            Step::Loss(record) => holder.record = record.cloned(),
+            Step::KnownLoss(record) => {
+                let old = std::mem::replace(&mut holder.presumed, record.cloned());
+                holder.record = record.cloned();
                 // Another version of the same registration is no loss.
-                let carried = |record: &Option<NameRecord>| {
-                    self.registration_with(unit.identity(record.as_ref()))
-                };
-                if carried(&old) != carried(record) {
-                    self.holders[server].sent.clear();
-                    self.holders[server].withheld.clear();
+                let carried = |record| self.registration_with(unit.identity(record));
+                if carried(old.as_ref()) != carried(record) {
+                    let holder = &mut self.holders[server];
+                    holder.sent.clear();
+                    holder.withheld.clear();
+                    holder.disputed = None;
                 }
             }
-            Step::KnownLoss(record) => holder.presumed.clone_from(record),
-            Step::Unknown => holder.is_unknown = true,
         }
     }
 
@@ -269,7 +284,7 @@ impl Replay<'_> {
         let earlier = self.registration_with(self.unit.identity(old));
         let Some(new) = new else {
             if let Some(earlier) = earlier
-                && own_old.is_some()
+                && own_old.is_some_and(|old| old.state != RecordState::Tombstone)
                 && *cause == Cause::Maintenance
             {
                 self.registrations[earlier].fate = Fate::Ended(Vec::new());
@@ -282,19 +297,19 @@ impl Replay<'_> {
         let identity = identity_of(new);
         let answer = self.unit.answer(Some(new));
         let is_registration_request = matches!(cause, Cause::Request { is_refresh: false, .. });
-        let keeps_answer = own_old
-            .is_some_and(|old| old.state == new.state && self.unit.answer(Some(old)) == answer);
+        let keeps_answer = own_old.is_some() && self.unit.answer(old) == answer;
 
         if !new.is_active() {
             let Some(earlier) = earlier.filter(|_| has_new_version) else { return };
             let registration = &mut self.registrations[earlier];
-            if new.state == RecordState::Released {
-                // A recovering server renumbers released records too.
-                registration.identities.push(identity);
-            } else if new.kind == NameKind::Group {
-                registration.fate = Fate::Released;
-            } else {
+            if new.state == RecordState::Tombstone && new.kind != NameKind::Group {
                 registration.fate = Fate::Ended(vec![identity]);
+            } else {
+                // The tombstone of a normal group still answers, and released records can be renumbered.
+                registration.identities.push(identity);
+                if new.kind == NameKind::Group && registration.owner == server {
+                    registration.fate = Fate::Released;
+                }
             }
         } else if is_registration_request {
             match earlier.filter(|_| !has_new_version) {
@@ -306,10 +321,16 @@ impl Replay<'_> {
                 None => self.register(server, answer, identity),
             }
         } else if has_new_version {
-            let is_renumbering = keeps_answer && self.right().0 != Some(Answer::new());
-            match earlier {
+            let is_none_right =
+                self.newest().is_some_and(|newest| matches!(newest.fate, Fate::Ended(_)));
+            let is_renumbering = keeps_answer && !is_none_right;
+            match earlier.map(|earlier| &mut self.registrations[earlier]) {
+                Some(earlier) if keeps_answer && earlier.owner != server => {
+                    self.register(server, answer, identity);
+                }
                 Some(earlier) if is_renumbering => {
-                    self.registrations[earlier].identities.push(identity)
+                    earlier.identities.push(identity);
+                    earlier.fate = Fate::Stands;
                 }
                 _ if is_renumbering => {}
                 _ => self.register(server, answer, identity),
@@ -369,7 +390,14 @@ impl Replay<'_> {
             holder.withheld.remove(&identity);
         }
         let identities = vec![identity];
-        self.registrations.push(Registration { owner, answer, identities, fate: Fate::Stands });
+        let number = self.registrations.len();
+        self.registrations.push(Registration {
+            number,
+            owner,
+            answer,
+            identities,
+            fate: Fate::Stands,
+        });
     }
 
     /// Returns the index of the newest registration that `identity` carries.
@@ -380,50 +408,55 @@ impl Replay<'_> {
             .rposition(|registration| registration.identities.contains(&identity))
     }
 
-    /// Returns the right answer, as in [`Moment::right`], and the records that carry it.
-    fn right(&self) -> (Option<Answer>, &[Identity]) {
-        for registration in self.registrations.iter().rev() {
-            let holds = |holder: &&Holder| {
-                let identity = self.unit.identity(holder.presumed.as_ref());
-                identity.is_some_and(|identity| registration.identities.contains(&identity))
-            };
-            match &registration.fate {
-                Fate::Ended(tombstones) => return (Some(Answer::new()), tombstones),
-                Fate::Released => return (None, &[]),
-                Fate::Stands if !self.holders.iter().any(|holder| holds(&holder)) => continue,
-                Fate::Stands => {}
-            }
-            let owner = Some(&self.holders[registration.owner]).filter(holds);
-            let is_released =
-                owner.and_then(|owner| owner.presumed.as_ref()).is_some_and(|record| {
-                    record.state == RecordState::Released && record.kind.has_single_holder()
-                });
-            // Nobody can tell whether a registration still exists that only an erased disk had.
-            let may_be_lost = self.holders.iter().filter(holds).all(|holder| holder.is_unknown);
-            if is_released || may_be_lost {
-                return (None, &[]);
-            }
-            return (Some(registration.answer.clone()), &registration.identities);
-        }
-        // What a server still answers without any registration is a record that a conflict has joined.
-        let mut answers =
-            self.holders.iter().map(|holder| self.unit.answer(holder.presumed.as_ref()));
-        (Some(answers.find(|answer| !answer.is_empty()).unwrap_or_default()), &[])
+    /// Returns the newest registration that a server still holds, or whose fate is known.
+    fn newest(&self) -> Option<&Registration> {
+        self.registrations.iter().rfind(|registration| {
+            let mut held = self
+                .holders
+                .iter()
+                .filter_map(|holder| self.unit.identity(holder.presumed.as_ref()));
+            registration.fate != Fate::Stands
+                || held.any(|one| registration.identities.contains(&one))
+        })
     }
 
-    fn moment(&self, at: SimTime, is_arrival: bool) -> Moment {
+    /// Returns the right answer, as in [`Moment::right`], and the records that carry it.
+    fn right(&self) -> (Option<Answer>, &[Identity]) {
+        let Some(newest) = self.newest() else {
+            // What a server answers without any registration is a record that a conflict has joined.
+            let mut answers =
+                self.holders.iter().map(|holder| self.unit.answer(holder.presumed.as_ref()));
+            return (Some(answers.find(|answer| !answer.is_empty()).unwrap_or_default()), &[]);
+        };
+        let is_released = self.holders[newest.owner].presumed.as_ref().is_some_and(|record| {
+            record.state == RecordState::Released
+                && self.unit == Unit::Whole
+                && record.addresses().collect::<Answer>() == newest.answer
+        });
+        match &newest.fate {
+            Fate::Ended(tombstones) => (Some(Answer::new()), tombstones),
+            Fate::Stands if !is_released => (Some(newest.answer.clone()), &newest.identities),
+            Fate::Stands | Fate::Released => (None, &[]),
+        }
+    }
+
+    /// Decides which servers dispute the right answer now, and returns the state of the unit.
+    fn moment(&mut self, at: SimTime, is_arrival: bool) -> Moment {
         let (right, carriers) = self.right();
+        let carriers = carriers.to_vec();
+        let has_any = |all: &BTreeSet<Identity>| carriers.iter().any(|one| all.contains(one));
+        let number = self.newest().map(|newest| newest.number);
         let mut moment = Moment { at, right, answers: Vec::new(), is_arrival, is_disputed: false };
-        for holder in &self.holders {
-            let answer = self.unit.answer(holder.record.as_ref());
-            if moment.right.as_ref().is_some_and(|right| *right != answer) {
-                let has_any =
-                    |all: &BTreeSet<Identity>| carriers.iter().any(|one| all.contains(one));
-                let holds_another = holder.record.as_ref().is_some_and(NameRecord::is_active);
-                moment.is_disputed |=
-                    has_any(&holder.sent) && holds_another || has_any(&holder.withheld);
-            }
-            moment.answers.push(answer);
+        for holder in &mut self.holders {
+            let answer = self.unit.answer(holder.presumed.as_ref());
+            let is_wrong = moment.right.as_ref().is_some_and(|right| *right != answer);
+            let holds_another = holder.presumed.as_ref().is_some_and(NameRecord::is_active);
+            // The dispute outlasts the other record, because the right one is not sent again.
+            let refuses = has_any(&holder.sent) && (holds_another || holder.disputed == number)
+                || has_any(&holder.withheld);
+            holder.disputed = number.filter(|_| is_wrong && refuses);
+            moment.is_disputed |= holder.disputed.is_some();
+            moment.answers.push(self.unit.answer(holder.record.as_ref()));
         }
         moment
     }

@@ -41,8 +41,8 @@ pub(super) struct Server {
     /// The periods in which the server was stopped or paused. The first ends with its first start, and one
     /// that is still open at [`SimTime::MAX`].
     pub pauses: Vec<(SimTime, SimTime)>,
-    /// The time since which the server has been stopped, if it has run before.
-    pub stopped_at: Option<SimTime>,
+    /// The times at which the server stopped.
+    pub stops: Vec<SimTime>,
 }
 
 #[derive(Clone, Debug)]
@@ -115,7 +115,7 @@ pub(super) fn record(
             name: plan.server_name(host),
             address: plan.server_address(host),
             pauses: vec![(SimTime::ZERO, SimTime::MAX)],
-            stopped_at: None,
+            stops: Vec::new(),
         });
         recorder.states.push(State::default());
     }
@@ -146,6 +146,8 @@ struct Recorder {
 #[derive(Default)]
 struct State {
     table: BTreeMap<Key, NameRecord>,
+    /// The time since which the server has been stopped, if it has run before.
+    stopped_at: Option<SimTime>,
     /// What the server has reported in the current kernel event.
     events: Vec<WinsProtocolEvent>,
     /// The owners whose records the server never pulls.
@@ -279,8 +281,9 @@ impl Recorder {
             }
         }
         if events.contains(&WinsProtocolEvent::Down) {
-            self.log.servers[server].stopped_at = Some(run.now);
-            *state = State { table: std::mem::take(&mut state.table), ..State::default() };
+            self.log.servers[server].stops.push(run.now);
+            let table = std::mem::take(&mut state.table);
+            *state = State { table, stopped_at: Some(run.now), ..State::default() };
             for observation in &seen {
                 if let Observation::Releasing { name, from } = *observation {
                     state.last_releases.insert(name, from);
@@ -313,7 +316,7 @@ impl Recorder {
     }
 
     fn compare_table(&mut self, server: usize, core: &Core, seen: &[Observation], now: SimTime) {
-        let stopped_at = self.log.servers[server].stopped_at.take();
+        let stopped_at = self.states[server].stopped_at.take();
         let last_releases = std::mem::take(&mut self.states[server].last_releases);
         let table = &mut self.states[server].table;
         let mut changes = Vec::new();
