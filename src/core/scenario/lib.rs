@@ -91,6 +91,7 @@ pub use observation::host_history::{
 };
 pub use observation::host_view::{HostView, NameReader};
 pub use observation::invariant::{Checking, InvariantLog, InvariantSet};
+pub use plan::choice::PartChoice;
 pub use plan::entry::EntryRef;
 pub use plan::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 pub use plan::facts::{
@@ -111,8 +112,8 @@ pub use plan::workload::{
 pub use plugin::conflicts::PluginError;
 pub use plugin::list::Plugins;
 pub use plugin::resilience::{
-    ApplicationFailure, Defect, FindRecoveries, FindReplication, Maintenance, Margin, Memory,
-    Placement, Procedure, Remedy, Remember, ReplicatingServer, Resilience, TimedStep,
+    ApplicationFailure, Defect, FindRecoveries, FindReplication, Lifetime, Maintenance, Margin,
+    Memory, Placement, Procedure, Remedy, Remember, ReplicatingServer, Resilience, TimedStep,
 };
 pub use plugin::setup::{
     Cells, EntityKind, EntryDescription, ExplainSections, IdleService, KeywordMatch, ReadPass,

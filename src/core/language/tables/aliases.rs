@@ -88,7 +88,8 @@ const ALIASES: Synonyms = &[
         &["at", "from", "boot", "epoch"],
     ),
     (&["date", "start_date", "today"], &["epoch"]),
-    (&["stop", "stop_time", "end", "end_time", "ends"], &["until", "duration", "shut_down"]),
+    (&["stop"], &["shut_down", "until", "duration"]),
+    (&["stop_time", "end", "end_time", "ends"], &["until", "duration", "shut_down"]),
     (
         &["duration", "length", "for", "how_long", "lasting", "period", "timeout", "window"],
         &["lasts", "within", "duration", "every"],
@@ -113,6 +114,8 @@ const ALIASES: Synonyms = &[
     (&["traffic", "load", "application", "applications", "apps"], &["workload"]),
     (&["targets", "target", "destinations"], &["names", "hosts", "to"]),
     (&["mobility"], &["roaming"]),
+    (&["daily", "working_hours", "office_hours", "working_day", "shift"], &["routine"]),
+    (&["days_off", "off_days", "weekend", "weekends"], &["off_on"]),
     (&["toxic", "toxics", "chaos", "failures", "errors", "incident"], &["fault"]),
     (&["action", "actions", "command", "commands", "script", "event"], &["step"]),
     // Expectations.

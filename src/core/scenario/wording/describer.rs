@@ -26,7 +26,13 @@ impl Describer<'_> {
         }
         let is_client = |host: &HostId| plan.group_of(*host).are_clients;
         let clients = || plan.host_refs().filter(is_client).take(hosts.len() + 1).count();
-        if hosts.len() > 1 && hosts.iter().all(is_client) && hosts.len() == clients() {
+        // The nodes of a cluster may be the only clients of WINS, but nobody calls them that.
+        let are_nodes = || hosts.iter().all(|&host| plan.failover_set_of(host).is_some());
+        if hosts.len() > 1
+            && hosts.iter().all(is_client)
+            && hosts.len() == clients()
+            && !are_nodes()
+        {
             return "all clients".to_string();
         }
         let mut set = hosts.to_vec();
@@ -65,14 +71,7 @@ impl Describer<'_> {
 
     /// Describes the hosts of `target` and how they are selected, as in `one of wins-a, wins-b`.
     pub fn target(&self, target: &HostTarget) -> String {
-        let hosts = self.hosts(&target.hosts);
-        match &target.selection {
-            Selection::All => hosts,
-            Selection::One => format!("one of {hosts}"),
-            Selection::Half => format!("half of {hosts}"),
-            Selection::Count(n) => format!("{n} of {hosts}"),
-            Selection::Dynamic(who) => who.description.clone(),
-        }
+        target.selection.describe(self.hosts(&target.hosts))
     }
 
     /// Describes `target` followed by a predicate that agrees with it in number, as in

@@ -202,6 +202,10 @@ impl Driver {
         let host = HostId(actor.0);
         let event_kind = event.payload & !kind::INDEX;
         let index = (event.payload & kind::INDEX) as usize;
+        // A host that `churn` took down does not return after its routine has ended the day.
+        if event_kind == kind::BACK && self.action_state.is_off_duty(host) {
+            return;
+        }
         let is_boot = matches!(event_kind, kind::BOOT | kind::BACK);
         if is_boot {
             timeline.trace_text(now, actor, IncidentKind::Lifecycle, "is powered on");
@@ -235,6 +239,9 @@ impl Driver {
                     self.change_times.push(now);
                 }
                 timeline.record_step(now, step, self.plan.steps[index].execute(step, &mut context));
+                if let Some(next) = self.agenda.next_repetition(step, now) {
+                    context.sched.schedule(next, actor, event.payload);
+                }
             }
             kind::WORK => self.work(index, event, world, sched),
             kind::PROBE => {
@@ -256,7 +263,7 @@ impl Driver {
                 self.occurrences[index].cut_off = cut_off;
             }
             self.note_repairs(now, event_kind, world);
-        } else if event.payload == kind::BOOT
+        } else if is_boot
             && self.reachability.add_booted(host)
             && self.reachability.is_improved_by(host, &self.plan, world, now)
             || is_boot && self.plan.failover_set_of(host).is_some()
@@ -337,7 +344,14 @@ impl Driver {
         timeline.trace_fault(now, actor, occurrence, IncidentKind::Fault);
         if let Some(drawn) = &mut context.state.drawn {
             let Occurrence { fault, from, until, ref hosts, .. } = *occurrence;
-            drawn.faults.push(DrawnFault { fault, from, until, hosts: hosts.clone() });
+            let chosen_parts = occurrence.chosen_parts.clone();
+            drawn.faults.push(DrawnFault {
+                fault,
+                from,
+                until,
+                hosts: hosts.clone(),
+                chosen_parts,
+            });
         }
         if let Some(until) = occurrence.until {
             let id = context.sched.schedule(until, actor, kind::END | index as u32);

@@ -115,10 +115,14 @@ fn was_down(host: HostId, (since, until): (SimTime, SimTime), inquiry: &mut Inqu
 /// Reports how `outage` began and ended, and the fault or step that caused it.
 fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
     let until = outage.until.unwrap_or(SimTime::MAX);
-    let step = latest_stopping_step(host, |at| may_have_started(at, &outage), inquiry);
+    let routine = routine_behind(host, &outage, inquiry);
+    // A step of an earlier day has no part in the evening's shutdown.
+    let is_recent = |at: SimTime| routine.is_none_or(|(_, earliest)| earliest <= at);
+    let step =
+        latest_stopping_step(host, |at| may_have_started(at, &outage) && is_recent(at), inquiry);
     // Of a fault and a step, the later one is to blame.
     let fault = fault_behind(host, &outage, inquiry)
-        .filter(|fault| step.is_none_or(|step| step.at < fault.from));
+        .filter(|fault| step.is_none_or(|(at, _)| at < fault.from));
     if inquiry.role != Some(CauseRole::Trigger) {
         let later = fault_that_kept_off(host, &outage, fault, inquiry);
         let obstacle = match later
@@ -147,11 +151,12 @@ fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
     };
     // A step that stops nothing as a rule may have done so, as when it powers a paused host on.
     let is_at_start =
-        |step: &&StepPlan| step.at == outage.from && step.action.performed_by.contains(&host);
+        |step: &&StepPlan| step.is_at(outage.from) && step.action.performed_by.contains(&host);
+    let step = step.map(|(_, step)| step);
     let by = match (fault, step.or_else(|| inquiry.view.plan.steps.iter().find(is_at_start))) {
         (Some(fault), _) => format!(" because of the fault `{}`", fault.label),
         (_, Some(step)) => format!(" by the step `{}`", step.label),
-        _ => String::new(),
+        _ => routine.map_or(String::new(), |(name, _)| format!(" by the routine `{name}`")),
     };
     let end = match inquiry.view.world.host(host).state() {
         _ if until <= inquiry.at => format!("was not running until {}", clock(until)),
@@ -163,6 +168,22 @@ fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
         format!("{} {verb} at {}{by}, and {end}.", inquiry.name(host), clock(outage.from));
     inquiry.stopped(host, CauseKind::Event, code, summary).fault =
         fault.map(|fault| fault.label.to_string());
+}
+
+/// Returns the name of the routine of `host` if `outage` is a shutdown at the end of a shift, together with
+/// the earliest time for that.
+fn routine_behind<'a>(
+    host: HostId,
+    outage: &HostOutage,
+    inquiry: &Inquiry<'a>,
+) -> Option<(&'a str, SimTime)> {
+    /// The time that a shutdown is assumed to take at most.
+    const SHUTDOWN_MAX: SimDuration = SimDuration::from_mins(5);
+    let (name, routine) = inquiry.view.plan.routine_of(host)?;
+    let shift = routine.shift_at(outage.from);
+    let earliest = routine.earliest_stop(shift);
+    let is_in_time = (earliest..routine.latest_stop(shift) + SHUTDOWN_MAX).contains(&outage.from);
+    (is_in_time && outage.stop == Some(StopKind::ShutDown)).then_some((name, earliest))
 }
 
 /// Returns the fault that kept `host` off when it would otherwise have booted during `outage`. `first` is the
@@ -198,7 +219,7 @@ fn step_that_kept_off<'a>(
     if outage.stop.is_none() || outage.until.unwrap_or(inquiry.at) <= due {
         return None;
     }
-    latest_stopping_step(host, |at| outage.from < at && at <= due, inquiry)
+    latest_stopping_step(host, |at| outage.from < at && at <= due, inquiry).map(|(_, step)| step)
 }
 
 /// Returns whether a fault or step at the time `at` can have started `outage`.
@@ -228,18 +249,19 @@ fn fault_behind<'a>(
     latest.filter(|fault| fault.until.is_none_or(|until| until >= outage.from))
 }
 
-/// Returns the latest step that can have stopped `host`, of those whose time `is_candidate`.
+/// Returns the latest step that can have stopped `host`, of those whose time `is_candidate`, after
+/// that time.
 fn latest_stopping_step<'a>(
     host: HostId,
     is_candidate: impl Fn(SimTime) -> bool,
     inquiry: &Inquiry<'a>,
-) -> Option<&'a StepPlan> {
-    let candidates = inquiry.view.plan.steps.iter().filter(|step| {
-        is_candidate(step.at)
-            && step.action.performed_by.contains(&host)
-            && step.action.completion_check(inquiry.view.world).is_some()
+) -> Option<(SimTime, &'a StepPlan)> {
+    let steps = inquiry.view.plan.steps.iter();
+    let stopping = steps.filter(|step| {
+        step.action.has_completion_check() && step.action.performed_by.contains(&host)
     });
-    candidates.max_by_key(|step| step.at)
+    let executions = stopping.flat_map(|step| step.times().map(move |at| (at, step)));
+    executions.filter(|&(at, _)| is_candidate(at)).max_by_key(|&(at, _)| at)
 }
 
 /// Reports the cause and returns `true` if a fault slowed `host` down in the period, and the host is

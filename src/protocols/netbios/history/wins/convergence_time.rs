@@ -141,7 +141,7 @@ impl<'a> ConvergenceGauge<'a> {
     ) {
         let downtimes = &self.convergence.downtimes[server];
         for down in &downtimes[downtimes.partition_point(|down| down.end <= moment)..] {
-            let end = if down.end == SimTime::MAX { WaitEnd::CutShort } else { WaitEnd::Fulfilled };
+            let end = WaitEnd::fulfilled_if(down.end < SimTime::MAX);
             obstacles.push(Obstacle { server, entry: None, period: down.clone(), end });
         }
         let past = self.convergence.propagation.past_lacks(server, moment);
