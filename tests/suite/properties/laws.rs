@@ -6,6 +6,7 @@ use super::sites::{DURATION_S, SETTLED_S, Sites};
 use super::weeks::{DAY, HOUR, MINUTE, Week};
 use crate::harsh::random::Random;
 use crate::lab::{plan, run_default, run_plan, stop_at};
+use std::collections::BTreeMap;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{Metric, RunResult};
 
@@ -85,18 +86,23 @@ fn a_longer_cut_never_makes_a_change_arrive_sooner() {
 
         let mut problems = Vec::new();
         let mut is_delayed = false;
-        let sooner = short.first_arrivals();
-        for (change, later) in long.first_arrivals() {
-            let Some(sooner) = sooner.get(&change) else { continue };
-            // A client that cannot reach its server may make another change.
-            if first_holder(sooner) != first_holder(&later) {
-                continue;
-            }
-            for (sooner, later) in sooner.iter().zip(later) {
-                is_delayed |= later > *sooner;
-                if sooner.since(later).as_secs_f64() > TRANSFER {
-                    problems.push(format!("{change:?} arrives at {later} instead of {sooner}"));
-                }
+        let disputes = [short.disputes(), long.disputes()].concat();
+        let mut sooner = BTreeMap::new();
+        for wait in short.lags() {
+            sooner.insert((wait.about, wait.from), wait.until);
+        }
+        for later in long.lags() {
+            let Some(&sooner) = sooner.get(&(later.about.clone(), later.from)) else { continue };
+            // The moment at which a replica arrives can decide whether it wins a conflict.
+            let is_disputed = |dispute: &Wait| {
+                later.about.starts_with(&dispute.about)
+                    && (later.from..=sooner).contains(&dispute.from)
+            };
+            is_delayed |= later.until > sooner;
+            if sooner.since(later.until).as_secs_f64() > TRANSFER
+                && !disputes.iter().any(is_disputed)
+            {
+                problems.push(format!("a wait lasts {later}, and not until {sooner}"));
             }
         }
         let converged =
@@ -178,7 +184,7 @@ fn both_figures_equal_the_independent_calculation() {
 /// Compares the lag, the convergence times and the longest dispute of a run with those of the oracle.
 pub(super) fn compare_with_oracle(text: &str, until: Option<SimTime>) -> Outcome {
     let oracle = Oracle::run(text, until);
-    let lag = oracle.lag();
+    let lag = longest(oracle.lags());
     let is_exercised = lag.seconds() > 0.0;
     let mut problems = Vec::new();
     let mut expected = vec![(LAG.to_string(), lag)];
@@ -236,11 +242,6 @@ fn shortened(early: &[Metric], later: &RunResult, moment: u64, cause: &str) -> V
         }
     }
     problems
-}
-
-/// Returns the server that has a change first, and the time.
-fn first_holder(arrivals: &[SimTime]) -> Option<(usize, &SimTime)> {
-    arrivals.iter().enumerate().min_by_key(|&(_, at)| at)
 }
 
 /// Returns the largest value of a metric, or zero without any.

@@ -82,8 +82,8 @@ impl Oracle {
         oracle
     }
 
-    /// Returns the longest wait from a change or a loss until a server had caught up.
-    pub(super) fn lag(&self) -> Wait {
+    /// Returns the wait from each change or loss until each server that it left wrong had caught up.
+    pub(super) fn lags(&self) -> Vec<Wait> {
         let mut waits = Vec::new();
         for (unit, moments) in &self.units {
             for (index, server) in self.log.servers.iter().enumerate() {
@@ -97,7 +97,7 @@ impl Oracle {
                 }
             }
         }
-        longest(waits)
+        waits
     }
 
     /// Returns the wait of `server` to catch up with the first of `moments`.
@@ -196,23 +196,6 @@ impl Oracle {
             Some(last) => Wait { from: healed, ..last },
             None => wait,
         }
-    }
-
-    /// Returns the first time at which each server stored each address of each name in an active record.
-    pub(super) fn first_arrivals(&self) -> BTreeMap<(String, Ipv4Addr), Vec<SimTime>> {
-        let mut arrivals = BTreeMap::new();
-        for (unit, moments) in &self.units {
-            for moment in moments {
-                for (server, answer) in moment.answers.iter().enumerate() {
-                    for &address in answer {
-                        let never = || vec![SimTime::MAX; moment.answers.len()];
-                        let times = arrivals.entry((describe(unit), address)).or_insert_with(never);
-                        times[server] = times[server].min(moment.at);
-                    }
-                }
-            }
-        }
-        arrivals
     }
 
     /// Returns `true` if two servers have given versions to the same name.
@@ -334,7 +317,7 @@ fn the_oracle_gives_the_right_values_of_the_worked_examples() {
             }
             let oracle = oracle.get_or_insert_with(|| Oracle::run(&text, None));
             let wait = match label.map(|label| oracle.convergence(label)) {
-                None => Some(oracle.lag()),
+                None => Some(longest(oracle.lags())),
                 Some(Convergence::Measured(wait)) => Some(wait),
                 Some(Convergence::Absent | Convergence::NeverExact) => None,
             };

@@ -258,6 +258,7 @@ impl Replay<'_> {
             Step::KnownLoss(record) => {
                 let old = std::mem::replace(&mut holder.presumed, record.cloned());
                 holder.record = record.cloned();
+                self.keep_release(server, old.as_ref(), record);
                 // Another version of the same registration is no loss.
                 let carried = |record| self.registration_with(unit.identity(record));
                 if carried(old.as_ref()) != carried(record) {
@@ -267,6 +268,19 @@ impl Replay<'_> {
                     holder.disputed = None;
                 }
             }
+        }
+    }
+
+    /// Lets the registration in `old` stay released, or become so, if a restore leaves its owner `server` with
+    /// an earlier released record that has the same addresses. Answers count, not versions.
+    fn keep_release(&mut self, server: usize, old: Option<&NameRecord>, new: Option<&NameRecord>) {
+        if let (Unit::Whole, Some(old), Some(new)) = (self.unit, old, new)
+            && new.state == RecordState::Released
+            && new.addresses().eq(old.addresses())
+            && let Some(index) = self.registration_with(Some(identity_of(old)))
+            && self.registrations[index].owner == server
+        {
+            self.registrations[index].identities.push(identity_of(new));
         }
     }
 
@@ -297,7 +311,8 @@ impl Replay<'_> {
         let identity = identity_of(new);
         let answer = self.unit.answer(Some(new));
         let is_registration_request = matches!(cause, Cause::Request { is_refresh: false, .. });
-        let keeps_answer = own_old.is_some() && self.unit.answer(old) == answer;
+        let keeps_answer =
+            own_old.is_some_and(NameRecord::is_active) && self.unit.answer(old) == answer;
 
         if !new.is_active() {
             let Some(earlier) = earlier.filter(|_| has_new_version) else { return };
@@ -324,13 +339,9 @@ impl Replay<'_> {
             let is_none_right =
                 self.newest().is_some_and(|newest| matches!(newest.fate, Fate::Ended(_)));
             let is_renumbering = keeps_answer && !is_none_right;
-            match earlier.map(|earlier| &mut self.registrations[earlier]) {
-                Some(earlier) if keeps_answer && earlier.owner != server => {
-                    self.register(server, answer, identity);
-                }
+            match earlier {
                 Some(earlier) if is_renumbering => {
-                    earlier.identities.push(identity);
-                    earlier.fate = Fate::Stands;
+                    self.registrations[earlier].identities.push(identity)
                 }
                 _ if is_renumbering => {}
                 _ => self.register(server, answer, identity),
@@ -430,8 +441,7 @@ impl Replay<'_> {
         };
         let is_released = self.holders[newest.owner].presumed.as_ref().is_some_and(|record| {
             record.state == RecordState::Released
-                && self.unit == Unit::Whole
-                && record.addresses().collect::<Answer>() == newest.answer
+                && newest.identities.contains(&identity_of(record))
         });
         match &newest.fate {
             Fate::Ended(tombstones) => (Some(Answer::new()), tombstones),
