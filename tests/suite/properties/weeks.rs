@@ -243,7 +243,8 @@ impl Week {
         }
         let every = random.any_magnitude(self.duration / 40, self.duration / 3);
         self.lines.push(format!(
-            "host.laptop = {{ on = 's1', profile = 'w2k', boot = '1h', dhcp = true, nbt.suffixes = ['20'] }}\n\
+            "host.laptop = {{ on = 's1', profile = 'w2k', boot = '1h', dhcp = true, \
+             nbt.suffixes = ['20'] }}\n\
              workload.travel.roaming = {{ hosts = 'laptop', to = 's*', every = '{every}s', from = '90min' }}"
         ));
     }

@@ -271,8 +271,8 @@ impl Replay<'_> {
         }
     }
 
-    /// Lets the registration in `old` stay released, or become so, if a restore leaves its owner `server` with
-    /// an earlier released record that has the same addresses. Answers count, not versions.
+    /// Releases the registration in `old` if a restore leaves its owner `server` with an earlier released
+    /// record that has the same addresses. Answers count, not versions.
     fn keep_release(&mut self, server: usize, old: Option<&NameRecord>, new: Option<&NameRecord>) {
         if let (Unit::Whole, Some(old), Some(new)) = (self.unit, old, new)
             && new.state == RecordState::Released
