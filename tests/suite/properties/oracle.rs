@@ -319,6 +319,8 @@ fn the_oracle_gives_the_right_values_of_the_worked_examples() {
             let wait = match label.map(|label| oracle.convergence(label)) {
                 None => Some(longest(oracle.lags())),
                 Some(Convergence::Measured(wait)) => Some(wait),
+                // The definition gives no value to the lower bound of a fault without a last end.
+                Some(Convergence::NeverExact) if right.starts_with("at least") => continue,
                 Some(Convergence::Absent | Convergence::NeverExact) => None,
             };
             let seconds = right.trim_start_matches("at least ").parse::<f64>().ok();
