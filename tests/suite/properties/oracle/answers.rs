@@ -376,7 +376,8 @@ impl Replay<'_> {
         };
         if registers && after.as_ref() == Some(&own) {
             let last = self.registrations.last();
-            if last.is_none_or(|last| last.owner != server || last.fate != Fate::Stands) {
+            let stands = last.is_some_and(|last| last.owner == server && last.fate == Fate::Stands);
+            if !stands || before != after {
                 self.register(server, Answer::from([member]), own);
             }
             return;
