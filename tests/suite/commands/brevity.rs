@@ -16,7 +16,7 @@ fn a_run_states_each_figure_once() {
     let folder = Workspace::with(&["failover", "convergence", "checkpoint", "multi-site"]);
     for (template, figures) in [
         ("failover", &["Failover time", "Lookups slower than 1 s"][..]),
-        ("convergence", &["Convergence time", "Replication lag"]),
+        ("convergence", &["Convergence time", "Replication lag", "Packets dropped"]),
         ("checkpoint", &["group \"sales\"", "\"cluster-group\"", "Lost registry changes"]),
         ("multi-site", &["42.4 s", "\"cluster-group\"", "41.5 s"]),
     ] {

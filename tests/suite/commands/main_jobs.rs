@@ -438,7 +438,7 @@ fn a_count_of_failures_that_is_not_all_of_them_says_so() {
 fn why_explains_a_repeating_fault_from_its_last_end() {
     let folder = Workspace::with(&["convergence"]);
     let options =
-        "--set expect=[] --set fault.partition.every=2h --metric fault.partition.convergence_time";
+        "--set expect=[] --set fault.partition.every=3h --metric fault.partition.convergence_time";
     let text = folder.run(0, &format!("why convergence.toml {options}")).stdout;
-    assert_contains(&text, &["Convergence time (partition)", "04:20:00.000"]);
+    assert_contains(&text, &["Convergence time (partition)", "05:20:00.000"]);
 }

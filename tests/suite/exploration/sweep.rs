@@ -249,7 +249,8 @@ fn a_label_of_any_length_has_its_charts_and_its_metrics_are_found_as_they_are_pr
         let charts = contents(&out.join("charts")).into_keys();
         charts.filter(|name| name.contains("-the-machine") && name.ends_with(".svg")).count()
     };
-    assert_eq!(sweep("fault.*"), 1);
+    // The detection time and the packets.
+    assert_eq!(sweep("fault.*"), 2);
     assert_eq!(sweep(&format!("Packets sent ({long})")), 1);
     assert_eq!(sweep("total slow or failed lookup time"), 0);
     assert!(out.join("charts/total-slow-or-failed-lookup-time.png").exists());

@@ -115,7 +115,10 @@ fn replication_lag_counts_to_the_end_whichever_server_stays_down() {
         {
             assert!(figure(&result, name) > 7000.0 && is_lower_bound(&result, name), "{name}");
         }
-        assert_contains(&summary_of(&result, 200), &["at least 1 h 5", "not reached by the end"]);
+        assert_contains(
+            &summary_of(&result, 200),
+            &["at least 1 h 5", "Convergence time (out): at least", " because w"],
+        );
         assert_contains(&winstorm_report::json(&result, None), &["\"is_lower_bound\":true"]);
     }
 }

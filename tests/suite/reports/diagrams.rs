@@ -120,7 +120,10 @@ fn the_overview_skips_a_harmless_fault_that_comes_first() {
 #[test]
 fn the_overview_of_databases_that_never_converge_says_so_and_reaches_the_end() {
     let result = run_with_lanes(&SPLIT.replace("interval = \"10min\"", "interval = \"5h\""));
-    assert_contains(&overview_of(&result), &["not reached by the end of the run", "01:00"]);
+    assert_contains(
+        &overview_of(&result),
+        &["at least 30 min because wins-b stayed wrong about", "01:00"],
+    );
 }
 
 #[test]

@@ -93,7 +93,13 @@ fn a_longer_failover_of_a_cluster_does_not_hide_that_of_wins_clients() {
     let folder = workspace(&EDIT_AND_CRASH.replace("fault = [", wins));
     assert_eq!(
         folder.run(0, "run case.toml --format json").json()["headline"],
-        json!(["cluster.work.downtime", "cluster.lost_changes", "fault.wins.convergence_time"])
+        // The servers are no partners.
+        json!([
+            "cluster.work.downtime",
+            "cluster.lost_changes",
+            "fault.wins.convergence_time",
+            "replication.lag"
+        ])
     );
 }
 

@@ -147,7 +147,7 @@ fn databases_that_never_converge_are_reported() {
 host.late = { on = 'office', boot = '21min', nbt = { servers = ['wins'] } }
 fault = [{ at = '20min', lasts = '10min', crash = 'b' }]";
     let never =
-        "Convergence time (crash-b): not reached by the end of the run (at least 1 h 30 min)";
+        "Convergence time (crash-b): at least 1 h 30 min because wins stayed wrong about B<00>";
     assert_contains(&short(&run(&text)), &[never, "  at least 2 h"]);
 }
 

@@ -109,10 +109,13 @@ fn the_partners_of_one_server_are_pulled_together() {
         host.b = { on = "lan", wins.push_to = ["hub"] }
     "#;
     for seed in 1..=SEEDS {
-        let result = lab::run_seed(text, seed);
-        let lag =
-            result.metrics.iter().find(|metric| metric.name == "replication.lag").expect("a lag");
-        assert!(lag.max - lag.min < 10.0, "seed {seed}: {lag:?}");
+        let options = winstorm_explore::RunOptions { lanes: true, ..lab::with_seed(seed) };
+        let result = lab::run_plan(&lab::plan(text), options);
+        // The sources never get the records of the others.
+        let to_hub = result.charts.histograms.iter().filter(|lags| lags.line.ends_with(" to hub"));
+        let lags = Vec::from_iter(to_hub.flat_map(|lags| lags.values.iter().copied()));
+        let is_near_first = |lag: &f64| (lag - lags[0]).abs() < 10.0;
+        assert!(lags.len() >= 6 && lags.iter().all(is_near_first), "seed {seed}: {lags:?}");
     }
 }
 

@@ -639,12 +639,16 @@ replica.sql-2 = { failover_mode = "manual" }
 }
 
 #[test]
-fn a_third_site_is_offered_for_a_subnet_that_names_its_two_sites() {
+fn a_third_site_is_tried_for_a_subnet_that_names_its_two_sites() {
     let here = with_rates(2, true, "site = true");
     let sites = "--set subnet.lan.site=['east','west'] --set host.files.site=east \
                  --set cluster.prod.sites={east='node-1',west='node-2'}";
-    let table = Table::of(&here, &format!("{QUICK} {sites}"));
-    assert_eq!(table.advice().first(), Some(&"move the witness to a third site"));
+    // It cures the loss of a site, but a site that is cut off then has a split brain.
+    let summary = here.run(0, &format!("survive {QUICK} {sites} --verbose")).stdout;
+    assert_contains(
+        &summary,
+        &["no net gain: move the witness to a third site (breaks site east cut off)"],
+    );
 }
 
 #[test]

@@ -66,13 +66,20 @@ pub(crate) fn worse_figures(own: &RunResult, other: &RunResult) -> Vec<WorseFigu
         if let Subject::Metric(name) = &change.difference.subject
             && change.difference.is_worse()
         {
-            let is_endless =
-                |run: &RunResult| run.metric(name).is_some_and(|metric| metric.is_lower_bound);
-            let has_become_endless = is_endless(other) && !is_endless(own);
+            let has_become_endless = is_endless(other, name) && !is_endless(own, name);
             worse.push(WorseFigure { clause: change.describe(), has_become_endless });
         }
     }
     worse
+}
+
+/// Returns whether the harm that the metric `name` measures has not been seen to end in `run`. The figure is
+/// exact if an earlier period was longer.
+fn is_endless(run: &RunResult, name: &str) -> bool {
+    let logs = run.measured.harm.iter().filter(|log| log.metric.as_deref() == Some(name));
+    let mut periods = logs.flat_map(|log| &log.periods);
+    run.metric(name).is_some_and(|metric| metric.is_lower_bound)
+        || periods.any(|(_, until)| until.is_none())
 }
 
 /// Marks the verdicts and metrics of `result` that the `tried` alternatives of `assumptions` change. Returns

@@ -42,6 +42,8 @@ pub(crate) struct Convergence {
     /// The host on which each server has last started. A node that resumes after a pause may still have an
     /// older instance, whose writes count for nothing.
     instances: Vec<Option<HostId>>,
+    /// The latest time at which each server stopped. A pause loses nothing, and is no stop.
+    stops: Vec<SimTime>,
     /// Empty unless the server [has partners](Convergence::has_partners).
     pub(crate) propagation: Propagation,
     pub(super) last_failed_pull: Option<SimTime>,
@@ -58,6 +60,7 @@ impl Convergence {
             grain,
             downtimes: vec![Vec::from_iter([SimTime::ZERO..SimTime::MAX]); count],
             instances: vec![None; count],
+            stops: vec![SimTime::ZERO; count],
             propagation: Propagation::new(count),
             last_failed_pull: None,
         }
@@ -92,7 +95,12 @@ impl Convergence {
         let Some(database) = self.database(server, host, run) else { return };
         let latest = self.downtimes[server].last().filter(|down| down.end == run.now);
         let at = latest.map_or(run.now, |down| down.start);
-        self.propagation.on_load(database, at);
+        self.propagation.on_load(database, at.max(self.stops[server]));
+    }
+
+    /// Records that an instance of `server` has stopped.
+    pub(super) fn on_stop(&mut self, server: usize, now: SimTime) {
+        self.stops[server] = now;
     }
 
     /// Records that the local disks of the stopped `server`, whose address is `own`, have been replaced by
@@ -104,9 +112,8 @@ impl Convergence {
         names: &NameTable,
         now: SimTime,
     ) {
-        let latest = self.downtimes[server].last().expect("a server is down until it starts");
         if self.has_partners() && self.first_start(server) <= now {
-            self.propagation.on_load(Database { server, own, names, now }, latest.start);
+            self.propagation.on_load(Database { server, own, names, now }, self.stops[server]);
         }
     }
 

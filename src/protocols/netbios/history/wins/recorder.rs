@@ -291,6 +291,7 @@ impl WinsHistory {
             }
             WinsProtocolEvent::Down => {
                 self.find_running_instance(index, host, run);
+                self.convergence.on_stop(index, run.now);
                 self.timeline.on_stop();
                 if self.servers[index].overloads.is_busy() {
                     self.servers[index].sample_queue(run);
