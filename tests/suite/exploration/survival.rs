@@ -5,6 +5,7 @@ mod clients;
 mod command;
 mod estimate;
 mod expiry;
+mod hosts_that_are_off;
 mod integrity;
 mod replication;
 mod usual_designs;

@@ -4,7 +4,9 @@ use crate::studies::ALL_INVARIANTS;
 use crate::studies::scenario_text::flattened;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
+use winstorm_language::document::{quoted, quoted_list, write_value};
 use winstorm_language::tables::{HostKeys, ScenarioKeys};
+use winstorm_scenario::observation::serving::is_server;
 use winstorm_scenario::{
     Boot, Defect, Edit, FaultPlan, InvalidEdit, Plan, Resilience, SweepPlan, Variation, path_of,
 };
@@ -13,6 +15,12 @@ use winstorm_scenario::{
 const EXTRA_DURATION: SimDuration = SimDuration::from_days(4);
 /// The name of the workload that a scenario gets if it has nothing else to judge.
 const ASSUMED_LOOKUPS: &str = "assumed-lookups";
+/// The keywords of the workloads that switch hosts off.
+const SWITCHING_OFF: [&str; 2] = ["routine", "churn"];
+/// The name of the workload that powers on the clients of the routines that are left out.
+const FIRST_BOOTS: &str = "first-boots";
+/// The mean time between two of those boots, at which no server is overloaded.
+const BOOT_INTERVAL: SimDuration = SimDuration::from_millis(100);
 
 /// The sentences that accompany a table; see its fields of the same names.
 #[derive(Clone, Default)]
@@ -66,6 +74,7 @@ pub(super) fn quiet_plan(
                     fault `at = \"0s\"` and no `lasts`.";
         remarks.notes.push(note.into());
     }
+    quiet = with_hosts_kept_on(quiet, flat.duration, remarks)?;
 
     if !has_services
         && !quiet.has_lookups()
@@ -78,6 +87,55 @@ pub(super) fn quiet_plan(
     }
     // The expectation is an error in a scenario to which no invariant applies.
     Ok(quiet.varied(&[Edit::set(Keys::EXPECT, format!("[{ALL_INVARIANTS}]"))]).unwrap_or(quiet))
+}
+
+/// Returns `plan` without the workloads that switch hosts off. A host that is off when a case is judged
+/// misses no name and no lease, so the failure would pass for survived. The scenario lasts for `planned`.
+fn with_hosts_kept_on(
+    plan: Plan,
+    planned: SimDuration,
+    remarks: &mut Remarks,
+) -> Result<Plan, InvalidEdit> {
+    let path = |name: &str| path_of(&[ScenarioKeys::WORKLOAD, name].map(String::from));
+    let switches_off = |name: &str| {
+        SWITCHING_OFF.iter().any(|key| plan.source.get(&format!("{}.{key}", path(name))).is_some())
+    };
+    let names = plan.workloads.iter().map(|entry| &*entry.name);
+    let left_out = Vec::from_iter(names.filter(|name| switches_off(name)));
+    if left_out.is_empty() {
+        return Ok(plan);
+    }
+    remarks.notes.push(format!(
+        "The hosts of {} stay on, because a host that is off shows no harm.",
+        abbreviate_list(&left_out)
+    ));
+
+    // In this form no workload is a template, so that each can be removed by its name.
+    let workloads = plan.source.get(ScenarioKeys::WORKLOAD);
+    let mut edits =
+        Vec::from_iter(workloads.map(|all| Edit::set(ScenarioKeys::WORKLOAD, write_value(all))));
+    edits.extend(left_out.iter().map(|name| Edit::remove(path(name))));
+    let kept_on = plan.varied(&edits)?;
+
+    // These have lost the routine that powered them on, and would all boot in the same instant.
+    let mut clients = Vec::new();
+    for (before, after) in plan.hosts.iter().zip(&kept_on.hosts) {
+        if before.boot != Boot::Unspecified && after.boot == Boot::Unspecified && !is_server(after)
+        {
+            clients.push(&*before.name);
+        }
+    }
+    if clients.is_empty() {
+        return Ok(kept_on);
+    }
+    let within = (BOOT_INTERVAL * clients.len() as u64).min(planned / 4);
+    let boots = format!(
+        "{{ boot_storm = {{ hosts = {}, at = \"0s\", within = {} }} }}",
+        quoted_list(clients),
+        quoted(&within.to_exact_string())
+    );
+    // That workload refuses a host that resolves no names. All then boot as in a scenario without a routine.
+    Ok(kept_on.varied(&[Edit::set(path(FIRST_BOOTS), boots)]).unwrap_or(kept_on))
 }
 
 /// Returns a sentence about the workloads of lookups that have an `until`. They are not prolonged, because
