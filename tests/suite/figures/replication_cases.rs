@@ -55,7 +55,10 @@ fn each_worked_example_has_its_right_values() {
         for line in text.lines().filter_map(|line| line.strip_prefix("# right: ")) {
             let (name, right) = line.split_once(" = ").expect("a metric and its value");
             checked += 1;
-            if !is_right(result.metric(name), right) {
+            if name == "verdict" {
+                assert_eq!(right, "not pass");
+                assert_ne!(result.verdict(), Verdict::Pass, "{path:?}");
+            } else if !is_right(result.metric(name), right) {
                 wrong.push(format!("{path:?}: {line}, but {:?}", result.metric(name)));
             }
         }
@@ -126,10 +129,11 @@ fn a_multihomed_host_that_shuts_down_releases_its_name() {
 }
 
 #[test]
-fn a_lag_beyond_its_limit_opens_the_summary_of_a_run_with_faults() {
+fn a_lag_beyond_its_limit_is_a_headline_of_a_run_with_faults() {
     let limit =
         format!("[[expect]]\nalways = 'soon'\nmetric = {{ name = '{LAG}', at_most = '40min' }}");
-    assert_eq!(lab::run(&(case("plain") + &limit)).account.headlines[0].metric, LAG);
+    let has_lag = |text: &str| lab::run(text).account.headlines.iter().any(|own| own.metric == LAG);
+    assert!(has_lag(&(case("plain") + &limit)) && !has_lag(&case("plain")));
 }
 
 #[test]

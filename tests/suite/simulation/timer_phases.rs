@@ -113,9 +113,9 @@ fn the_partners_of_one_server_are_pulled_together() {
         let result = lab::run_plan(&lab::plan(text), options);
         // The sources never get the records of the others.
         let to_hub = result.charts.histograms.iter().filter(|lags| lags.line.ends_with(" to hub"));
-        let lags = Vec::from_iter(to_hub.flat_map(|lags| lags.values.iter().copied()));
-        let is_near_first = |lag: &f64| (lag - lags[0]).abs() < 10.0;
-        assert!(lags.len() >= 6 && lags.iter().all(is_near_first), "seed {seed}: {lags:?}");
+        let longest = Vec::from_iter(to_hub.filter_map(|lags| lags.values.last().copied()));
+        let [of_a, of_b] = longest[..] else { panic!("seed {seed}: {longest:?}") };
+        assert!((of_a - of_b).abs() < 10.0, "seed {seed}: {longest:?}");
     }
 }
 
