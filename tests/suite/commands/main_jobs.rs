@@ -366,8 +366,8 @@ fn a_curve_that_moves_against_its_trend_comes_with_a_command_that_explains_it() 
         "sweep convergence.toml --vary host.wins-*.wins.pull_interval=5min,10min,20min,60min";
     assert!(!folder.run(0, &format!("{sweep} --out steady")).stdout.contains("Against the trend"));
     // Within 50 minutes, a server that pulls every 10 fails four times, and then skips three pulls.
-    let text =
-        folder.run(0, &format!("{sweep} --set fault.partition.lasts=50min --out out")).stdout;
+    let settings = "--set host.wins-*.wins.pull_retries=3 --set fault.partition.lasts=50min";
+    let text = folder.run(0, &format!("{sweep} {settings} --out out")).stdout;
     assert_contains(&text, &["Against the trend"]);
     let command = text.lines().find_map(|line| line.trim().strip_prefix("winstorm ")).unwrap();
     assert_contains(command, &["pull_interval=10min"]);
