@@ -17,3 +17,4 @@ mod refuted_fixes;
 mod role_causes;
 mod safe_fixes;
 mod same_cause;
+mod wrong_answers;

@@ -45,7 +45,7 @@ workload.power.boot_storm = { hosts = 'pc-*', at = '10min', within = '40s' }
 ";
 
 /// Runs `plan` with a limit of zero on each of `metrics` in place of its expectations.
-fn limited(plan: &Plan, metrics: &[&str]) -> (Arc<Plan>, RunResult) {
+pub(super) fn limited(plan: &Plan, metrics: &[&str]) -> (Arc<Plan>, RunResult) {
     let limit =
         |name| format!("{{ always = '{name}', metric = {{ name = '{name}', at_most = '0s' }} }}");
     let limits = Vec::from_iter(metrics.iter().map(limit)).join(", ");
@@ -55,14 +55,14 @@ fn limited(plan: &Plan, metrics: &[&str]) -> (Arc<Plan>, RunResult) {
 }
 
 /// Investigates the failure of the expectation with this index.
-fn investigate(plan: &Arc<Plan>, result: &RunResult, index: usize) -> Findings {
+pub(super) fn investigate(plan: &Arc<Plan>, result: &RunResult, index: usize) -> Findings {
     let runner = TrialRunner::default();
     let diagnosis = Diagnosis::new(plan, result, &result.expectations[index], &runner);
     diagnosis.expect("the expectation fails").causes().expect("the run repeats")
 }
 
 /// Returns how `path` differs from the worst value of `metric`, if it does.
-fn mismatch(path: &CriticalPath, result: &RunResult, metric: &str) -> Option<String> {
+pub(super) fn mismatch(path: &CriticalPath, result: &RunResult, metric: &str) -> Option<String> {
     let figure = result.metric(metric).expect("the metric has a value").max;
     // Metrics are kept in microseconds.
     let is_equal = (path.length().as_secs_f64() - figure).abs() < 2e-6;
@@ -71,7 +71,7 @@ fn mismatch(path: &CriticalPath, result: &RunResult, metric: &str) -> Option<Str
 
 /// Explains `metric`, and checks that its waits add up to it and all have a reason.
 #[track_caller]
-fn explain(scenario: &str, metric: &str) -> Findings {
+pub(super) fn explain(scenario: &str, metric: &str) -> Findings {
     let (plan, result) = limited(&lab::plan(scenario), &[metric]);
     let findings = investigate(&plan, &result, 0);
     let path = findings.critical_path.as_ref().expect("the figure has waits");
@@ -93,7 +93,7 @@ fn waits(findings: &Findings) -> Vec<(&'static str, u64)> {
     waits
 }
 
-fn codes(findings: &Findings) -> Vec<&'static str> {
+pub(super) fn codes(findings: &Findings) -> Vec<&'static str> {
     findings.causes.iter().map(|cause| cause.code).collect()
 }
 

@@ -99,10 +99,23 @@ fn a_longer_failover_of_a_cluster_does_not_hide_that_of_wins_clients() {
 
 #[test]
 fn lost_changes_belong_to_the_fault_or_step_that_lost_them() {
-    let folder = workspace(include_str!("../data/waits/three-losses.toml"));
+    assert_three_losses("node-{1..2}");
+}
+
+#[test]
+fn an_edit_where_the_resource_does_not_run_is_charged_to_no_fault() {
+    assert_three_losses("node-1");
+}
+
+/// Asserts the losses of two power cuts, and of an edit on `nodes` while the resource is offline.
+fn assert_three_losses(nodes: &str) {
+    let edit = |nodes| format!("set_registry = {{ on = \"{nodes}\"");
+    let case = include_str!("../data/waits/three-losses.toml");
+    let folder = workspace(&case.replace(&edit("node-{1..2}"), &edit(nodes)));
+    let step = format!("set to 500 on {nodes}");
     let text = folder.run(0, "run case.toml").stdout;
     let (_, rows) = text.split_once("\nfaults\n").unwrap();
-    let keys = ["cut (", "midwrite (", "set to 500 on node-{1..2}", "Lost registry changes: "];
+    let keys = ["cut (", "midwrite (", step.as_str(), "Lost registry changes: "];
     let mut seen = Vec::new();
     for line in rows.split(['\n', '·']).map(str::trim) {
         seen.extend(keys.iter().find_map(|key| Some(&line[line.find(key)?..])));
@@ -112,7 +125,7 @@ fn lost_changes_belong_to_the_fault_or_step_that_lost_them() {
         "Lost registry changes: 3",
         "midwrite (node-2)",
         "Lost registry changes: 6",
-        "set to 500 on node-{1..2}",
+        step.as_str(),
         "Lost registry changes: 1",
     ];
     assert_eq!(seen, expected, "{text}");

@@ -76,6 +76,9 @@ pub struct LostChanges {
     pub made: RangeInclusive<SimTime>,
     /// The number of changes.
     pub count: u64,
+    /// Whether a step made the change on a host on which the service was not running. No fault is needed
+    /// for such a change to go astray, although one may decide when that shows.
+    pub is_stray_edit: bool,
 }
 
 /// A time of continuous harm.

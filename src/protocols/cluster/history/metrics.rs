@@ -306,7 +306,15 @@ impl Measurement<'_> {
         let mut losses = Vec::new();
         for loss in &self.observed.keys.losses {
             let (first, last) = loss.changed;
-            losses.push(LostChanges { at: loss.at, made: first..=last, count: loss.count });
+            let is_by_step =
+                first == last && self.view.plan.steps.iter().any(|step| step.is_at(first));
+            let is_stray_edit = is_by_step && !loss.was_watched;
+            losses.push(LostChanges {
+                at: loss.at,
+                made: first..=last,
+                count: loss.count,
+                is_stray_edit,
+            });
         }
         out.harm.push(HarmLog::of_lost_changes(LOST_CHANGES.named(&[self.name]), losses));
     }

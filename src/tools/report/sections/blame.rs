@@ -31,13 +31,14 @@ pub(crate) fn charges(result: &RunResult, name: &str) -> Vec<FaultFigure> {
             .iter()
             .any(|own| own.fault == name && own.metric.name == incident.title)
     };
-    let all = Vec::from_iter(result.account.charged_to(name).filter(|own| !is_own_recovery(own)));
+    let charged = result.account.charged_to(name).filter(|own| !is_own_recovery(own));
+    let all = Vec::from_iter(charged.filter_map(|own| without_stray_edits(result, own)));
     let mut lines = Vec::new();
     let kinds = unique_in_order(all.iter().map(|own| (&own.title, partners(own, name))));
     for kind in kinds.iter().take(CHARGES_MAX) {
-        let is_alike = |own: &&&Incident| (&own.title, partners(own, name)) == *kind;
+        let is_alike = |own: &&Incident| (&own.title, partners(own, name)) == *kind;
         let alike = Vec::from_iter(all.iter().filter(is_alike));
-        let mut shown = (*alike[0]).clone();
+        let mut shown = alike[0].clone();
         let mut times = String::new();
         if let Amount::Count(_) = shown.amount {
             alike[1..].iter().for_each(|other| shown.add(other));
@@ -63,6 +64,20 @@ pub(crate) fn charges(result: &RunResult, name: &str) -> Vec<FaultFigure> {
     lines
 }
 
+/// Returns `incident` without the stray edits, which are listed with their steps, if anything is left.
+fn without_stray_edits(result: &RunResult, incident: &Incident) -> Option<Incident> {
+    let mut rest = incident.clone();
+    let Amount::Count(count) = &mut rest.amount else { return Some(rest) };
+    for log in result.measured.harm.iter().filter(|log| log.title == incident.title) {
+        for loss in &log.lost_changes {
+            if loss.is_stray_edit && incident.window.contains(&loss.at) {
+                *count = count.saturating_sub(loss.count);
+            }
+        }
+    }
+    (*count > 0).then_some(rest)
+}
+
 /// Describes the changes that steps made at the time `at`, in seconds, and that were lost.
 pub(crate) fn lost_edits(result: &RunResult, at: f64) -> Vec<String> {
     let mut lines = Vec::new();
@@ -78,7 +93,7 @@ pub(crate) fn lost_edits(result: &RunResult, at: f64) -> Vec<String> {
             };
             if made_at == *loss.made.end()
                 && made_at.as_secs_f64() == at
-                && !result.account.incidents.iter().any(is_charged)
+                && (loss.is_stray_edit || !result.account.incidents.iter().any(is_charged))
             {
                 count += loss.count;
             }

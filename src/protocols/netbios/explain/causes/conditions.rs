@@ -16,6 +16,7 @@ use crate::history::nbt::questions::{NameCondition, RecordFilter};
 use crate::history::wins::catalogue::QUEUE_DROPPED;
 use crate::history::wins::convergence::DIVERGENCE_TIME;
 use crate::history::wins::overload::OVERLOAD_TIME;
+use crate::history::wins::propagation::disputes::DISPUTE_TIME;
 use crate::history::wins::propagation::lag::LAG;
 use crate::host::operations::NetbiosHostExt;
 use crate::keys::nbt::keywords::ClientKeys;
@@ -133,6 +134,8 @@ impl<'a> Case<'a, '_> {
             self.long_divergence()
         } else if metric == LAG.name {
             self.longest_lag()
+        } else if metric == DISPUTE_TIME.name {
+            self.longest_dispute()
         } else if metric == LOST_REGISTRATIONS.name {
             self.registrations_lost()
         } else if metric == NAMES_IN_CONFLICT.name {

@@ -18,7 +18,7 @@ use winstorm_language::tables::HostKeys;
 use winstorm_registry::services::wins::SERVICE;
 use winstorm_scenario::metrics::CauseKind::{Event, Timer};
 use winstorm_scenario::metrics::distribution::Period;
-use winstorm_scenario::metrics::{CauseRole, Recovery, WaitReason};
+use winstorm_scenario::metrics::{CauseRole, WaitReason};
 use winstorm_scenario::{CrashedService, HostOutage, HostStopped, Unreachable, amounts};
 use winstorm_sim::{HostId, StopKind};
 
@@ -30,7 +30,7 @@ const NOTIFICATION_TIME_MAX: SimDuration = SimDuration::from_millis(500);
 
 /// The obstacle that keeps the servers from agreeing.
 #[derive(Clone, PartialEq)]
-enum Delay {
+pub(super) enum Delay {
     /// A server gives no answers.
     Outage(HostId, Availability),
     /// A server starts after the fault that stopped it has ended.
@@ -47,14 +47,25 @@ enum Delay {
 
 /// The state that ends a period.
 #[derive(Copy, Clone, PartialEq)]
-enum Goal {
+pub(super) enum Goal {
     /// The servers give equal answers, and keep doing so.
     Agreement,
     /// The servers have received certain changes, whatever else they differ on.
     Delivery,
 }
 
-type Delays = Phases<Option<Delay>>;
+impl Goal {
+    fn is_hindered_by(self, availability: Availability) -> bool {
+        match availability {
+            Availability::Serving => false,
+            // A server needs no clients in order to replicate.
+            Availability::CutOff => self == Goal::Agreement,
+            Availability::Stopped | Availability::Paused => true,
+        }
+    }
+}
+
+pub(super) type Delays = Phases<Option<Delay>>;
 
 impl Case<'_, '_> {
     /// Reports why the servers took so long to agree after the fault with the metric label `label`.
@@ -67,14 +78,20 @@ impl Case<'_, '_> {
             self.inquiry.view,
             self.at,
         );
-        let Some(Recovery { period, .. }) = gauge.and_then(|gauge| gauge.after(&fault, false))
-        else {
-            return false;
-        };
-        let (_, until) = period;
-        let is_disputed = history.convergence.propagation.has_dispute_until(until);
+        let Some(gauge) = gauge else { return false };
+        let Some(recovery) = gauge.after(&fault, false) else { return false };
+        let period @ (from, until) = recovery.period;
+        let subject = "the convergence time";
+        if until.is_none()
+            && let Some((server, entry)) = gauge.open_lack_of(&recovery)
+            && self.lasting_wait(subject, from, &self.wrong_answer(server, entry))
+        {
+            return true;
+        }
+        let is_disputed =
+            until.is_some() && history.convergence.propagation.has_dispute_until(until);
         let goal = if is_disputed { Goal::Agreement } else { Goal::Delivery };
-        self.divergence("the convergence time", &[period], goal)
+        self.divergence(subject, &[period], goal)
     }
 
     /// Reports why the servers disagreed for so long in all.
@@ -93,14 +110,7 @@ impl Case<'_, '_> {
         subject: &str,
         first: usize,
     ) {
-        let mut delays = Delays::default();
-        let mut hop = Some(last);
-        let mut start = self.at;
-        while let Some(wait) = hop.filter(|wait| wait.since < start) {
-            self.set_hop(wait, wait.since..start, &mut delays);
-            start = wait.since;
-            hop = self.hop_to(wait.from, record);
-        }
+        let (start, delays) = self.route_of(record, last);
         // A single wait adds nothing to its cause, and an enclosing question may have waits of its own.
         if delays.within(start..self.at).len() < 2 || self.inquiry.role.is_some() {
             return;
@@ -124,6 +134,19 @@ impl Case<'_, '_> {
         self.inquiry.role = None;
     }
 
+    /// Returns the start and the delays of the route of `record`, which has yet to make the hop `last`.
+    pub(super) fn route_of(&self, record: &NameRecord, last: Wait) -> (SimTime, Delays) {
+        let mut delays = Delays::default();
+        let mut hop = Some(last);
+        let mut start = self.at;
+        while let Some(wait) = hop.filter(|wait| wait.since < start) {
+            self.set_hop(wait, wait.since..start, Goal::Delivery, &mut delays);
+            start = wait.since;
+            hop = self.hop_to(wait.from, record);
+        }
+        (start, delays)
+    }
+
     /// Returns the hop by which `record` reached `to`, unless `to` has created it.
     fn hop_to(&self, to: HostId, record: &NameRecord) -> Option<Wait> {
         let pull = self.past(to)?.advance_to(record.owner, record.version)?;
@@ -135,25 +158,6 @@ impl Case<'_, '_> {
             until: Some(pull.at),
             failure: None,
         })
-    }
-
-    /// Reports the route of the record that took longest to arrive, or why one that is older has not.
-    pub(super) fn longest_lag(&mut self) -> bool {
-        let Some(history) = self.wins_history else { return false };
-        let Some(wait) = history.convergence.propagation.longest_lag() else { return false };
-        let period = (wait.period.start, Some(wait.period.end));
-        let longest = self.length_of(period);
-        let is_pending = |hop: &Wait| self.at.since(hop.since) > longest;
-        if self.pending_hops().iter().any(is_pending) {
-            let servers = Vec::from_iter(self.plan.wins_servers());
-            if let Some(Difference { record, to, .. }) = self.differences(&servers).first() {
-                return self.not_replicated(record, *to);
-            }
-            if servers.iter().any(|&server| self.server_down(server, "It receives no records.")) {
-                return true;
-            }
-        }
-        self.divergence("the longest replication lag", &[period], Goal::Delivery)
     }
 
     /// Reports why `server` gave no answers at some time in `period`, if that is so. `consequence` is
@@ -205,7 +209,7 @@ impl Case<'_, '_> {
     }
 
     /// Reports the waits and the causes of `subject`, which is the sum of `periods`.
-    fn divergence(&mut self, subject: &str, periods: &[Period], goal: Goal) -> bool {
+    pub(super) fn divergence(&mut self, subject: &str, periods: &[Period], goal: Goal) -> bool {
         let (main, delays) = self.divergence_path(subject, periods, goal);
         if main.is_empty() {
             let servers = Vec::from_iter(self.plan.wins_servers());
@@ -273,7 +277,9 @@ impl Case<'_, '_> {
             }
             if until.is_none() {
                 hops.extend(self.pending_hops());
-                if let Some((since, barrier)) = self.barrier(from) {
+                if goal == Goal::Agreement
+                    && let Some((since, barrier)) = self.barrier(from)
+                {
                     delays.set(since..end, Some(Delay::Barrier(barrier)));
                     end = since;
                 }
@@ -284,7 +290,7 @@ impl Case<'_, '_> {
     }
 
     /// Returns the hops that records completed after the start of `period`, up to and including its end.
-    fn deliveries_within(&self, period: Range<SimTime>) -> Vec<Wait> {
+    pub(super) fn deliveries_within(&self, period: Range<SimTime>) -> Vec<Wait> {
         let all = self.wins_details().map_or(&[][..], |details| &details.deliveries);
         let count_until = |time| all.partition_point(|hop| hop.until <= Some(time));
         all[count_until(period.start)..count_until(period.end)].to_vec()
@@ -348,7 +354,7 @@ impl Case<'_, '_> {
                 |hop: &Wait| hop.until == Some(end) && next.is_none_or(|next| next.from == hop.to);
             // One pull delivers the records of several owners. The oldest has waited longest.
             let hop = pending.copied().min_by_key(|hop| (!is_on_route(hop), hop.since));
-            let outage = self.oldest_outage(end);
+            let outage = self.oldest_outage(end, goal);
             let challenge = self.challenge_ending(end..=end, None);
             let is_other_known = outage.is_some() || goal == Goal::Delivery && challenge.is_some();
             let hop = hop.filter(|hop| !agree && (is_on_route(hop) || !is_other_known));
@@ -359,10 +365,10 @@ impl Case<'_, '_> {
                 delays.set(start..end, Some(Delay::BriefAgreement));
             } else if let Some(hop) = hop {
                 start = hop.since.max(earliest);
-                self.set_hop(hop, start..end, delays);
+                self.set_hop(hop, start..end, goal, delays);
             } else if let Some((since, server)) = outage {
                 start = since.max(earliest);
-                self.set_outages(server, start..end, delays);
+                self.set_outages(server, start..end, goal, delays);
             } else if let Some(challenge) = challenge {
                 start = challenge.since.max(earliest);
                 delays.set(start..end, Some(Delay::Challenge(challenge)));
@@ -393,17 +399,23 @@ impl Case<'_, '_> {
     }
 
     /// Returns the start of the oldest outage just before `end`, and its server.
-    fn oldest_outage(&self, end: SimTime) -> Option<(SimTime, HostId)> {
+    fn oldest_outage(&self, end: SimTime, goal: Goal) -> Option<(SimTime, HostId)> {
         let outage_of = |server| {
             let Some(past) = self.past(server) else { return Some((SimTime::ZERO, server)) };
             let (phase, &availability) = past.availability.before(end);
-            (availability != Availability::Serving).then_some((phase.start, server))
+            goal.is_hindered_by(availability).then_some((phase.start, server))
         };
         self.plan.wins_servers().filter_map(outage_of).min()
     }
 
     /// Sets the `delays` of `period`, in which a record waited to make `hop`.
-    fn set_hop(&self, hop: Wait, period: Range<SimTime>, delays: &mut Delays) {
+    pub(super) fn set_hop(
+        &self,
+        hop: Wait,
+        period: Range<SimTime>,
+        goal: Goal,
+        delays: &mut Delays,
+    ) {
         delays.set(period.clone(), Some(Delay::Pull(hop, PullState::Idle)));
         let address = self.plan.server_address(hop.from);
         let pulls = self.past(hop.to).and_then(|past| past.pulls.get(&address));
@@ -428,11 +440,11 @@ impl Case<'_, '_> {
             if let Some(source) = self.past(hop.from) {
                 let (outage, _) = source.availability.before(failure.at);
                 let part = outage.start.max(period.start)..outage.end.min(period.end);
-                self.set_outages(hop.from, part, delays);
+                self.set_outages(hop.from, part, goal, delays);
             }
         }
         self.set_other_pulls(hop, &period, delays);
-        self.set_outages(hop.to, period, delays);
+        self.set_outages(hop.to, period, goal, delays);
     }
 
     /// Sets the `delays` for the times in `period` at which the pull for `hop` waited in vain for another
@@ -457,11 +469,11 @@ impl Case<'_, '_> {
     }
 
     /// Sets the `delays` for the times in `period` at which `server` gave no answers.
-    fn set_outages(&self, server: HostId, period: Range<SimTime>, delays: &mut Delays) {
+    fn set_outages(&self, server: HostId, period: Range<SimTime>, goal: Goal, delays: &mut Delays) {
         let never_started = Phases::default();
         let phases = self.past(server).map_or(&never_started, |past| &past.availability);
         for (part, &availability) in phases.within(period) {
-            if availability == Availability::Serving {
+            if !goal.is_hindered_by(availability) {
                 continue;
             }
             delays.set(part.clone(), Some(Delay::Outage(server, availability)));
@@ -491,7 +503,7 @@ impl Case<'_, '_> {
         (outage.start < up).then_some(start..up)
     }
 
-    fn divergence_wait(&self, delay: &Delay, period: Range<SimTime>) -> WaitReason {
+    pub(super) fn divergence_wait(&self, delay: &Delay, period: Range<SimTime>) -> WaitReason {
         let name = |&server: &HostId| self.plan.server_name(server);
         let plain = |code, description| WaitReason { code, description, settings: Vec::new() };
         match delay {
@@ -522,7 +534,7 @@ impl Case<'_, '_> {
 
     /// Reports the cause of `delay`. `subject` is a noun phrase for the record that waited, and
     /// `consequence` is what an outage means for the question, as in [`Self::was_out`].
-    fn report_divergence(
+    pub(super) fn report_divergence(
         &mut self,
         delay: Delay,
         period: Range<SimTime>,

@@ -8,6 +8,7 @@
 //! | `pulls` | the timing of one hop |
 //! | `lost_replicas` | a record that was pulled, but is not there |
 //! | `divergence` | a period in which the servers did not agree |
+//! | `wrong_answers` | the server and the name that a lag, a dispute or a convergence time names |
 //! | `queues` | the wait for a server's processor |
 //! | `switches` | the client's change to another server |
 //! | `failover` | the slowest failover of a client |
@@ -42,6 +43,7 @@ mod replication;
 mod settings;
 mod switches;
 mod waits;
+mod wrong_answers;
 
 use crate::history::nbt::questions::{
     MissingRecord, RefusedName, ReusedAddress, UnresolvedName, WrongAddress,

@@ -35,9 +35,9 @@ pub(super) struct BarredReplica {
 }
 
 /// One step of a record's path between servers.
-struct Hop {
-    from: HostId,
-    to: HostId,
+pub(super) struct Hop {
+    pub from: HostId,
+    pub to: HostId,
 }
 
 impl<'a> Case<'a, '_> {
@@ -86,7 +86,11 @@ impl<'a> Case<'a, '_> {
 
     /// Returns the first hop of the shortest partner path to `target` from a server that
     /// `has_record`. Paths that work are preferred to those that are configured in part.
-    fn first_hop(&self, has_record: impl Fn(HostId) -> bool, target: HostId) -> Option<Hop> {
+    pub(super) fn first_hop(
+        &self,
+        has_record: impl Fn(HostId) -> bool,
+        target: HostId,
+    ) -> Option<Hop> {
         let servers = Vec::from_iter(self.plan.wins_servers());
         let is_listed = |a, b| self.partner(a, b).or(self.partner(b, a)).is_some();
         for allows_partial in [false, true] {
@@ -119,7 +123,7 @@ impl<'a> Case<'a, '_> {
 
     /// Returns the hop that `record` must make next to reach `target`, or `None` if no other server
     /// has a copy.
-    fn next_hop(&self, record: &NameRecord, target: HostId) -> Option<Hop> {
+    pub(super) fn next_hop(&self, record: &NameRecord, target: HostId) -> Option<Hop> {
         let has_copy = |server| self.copy_on(server, record).is_some();
         if let Some(hop) = self.first_hop(has_copy, target) {
             return Some(hop);
@@ -260,7 +264,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports the partner lists if they keep `subject` from flowing from `from` to `to`.
-    fn not_partners(&mut self, from: HostId, to: HostId, subject: &str) -> bool {
+    pub(super) fn not_partners(&mut self, from: HostId, to: HostId, subject: &str) -> bool {
         if self.can_flow(from, to) {
             return false;
         }

@@ -134,6 +134,19 @@ impl<'a> ConvergenceGauge<'a> {
         Some(recovery)
     }
 
+    /// Returns the server and the entry that `recovery` names as its last obstacle, if that lack is open.
+    pub(crate) fn open_lack_of(&self, recovery: &Recovery) -> Option<(usize, EntryId)> {
+        let named = recovery.unfulfilled.as_ref()?;
+        for (server, lacks) in self.open_lacks.iter().enumerate() {
+            for Lack { entry, period, end, .. } in lacks.iter().cloned() {
+                if self.describe(&Obstacle { server, entry: Some(entry), period, end }) == *named {
+                    return Some((server, entry));
+                }
+            }
+        }
+        None
+    }
+
     /// Adds the periods that end after `moment` in which `server` did not run, or had a lack that `is_due`.
     fn add_obstacles(
         &self,

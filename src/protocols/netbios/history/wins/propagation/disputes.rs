@@ -137,6 +137,16 @@ impl Disputes {
         entries
     }
 
+    /// Returns the entry, the period and the refusing servers of the longest dispute up to `now`.
+    pub(super) fn longest(
+        &self,
+        now: SimTime,
+    ) -> Option<(EntryId, Range<SimTime>, &SortedSet<usize>)> {
+        let ended = self.ended.iter().map(|own| (own.entry, own.period.clone(), &own.servers));
+        let open = self.open.iter().map(|(&entry, own)| (entry, own.since..now, &own.servers));
+        ended.chain(open).max_by_key(|(_, period, _)| period.end.since(period.start))
+    }
+
     /// Returns `true` if a dispute ended at `at`, or is still open if that is `None`.
     pub(super) fn has_one_until(&self, at: Option<SimTime>) -> bool {
         match at {

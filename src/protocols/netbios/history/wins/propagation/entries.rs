@@ -126,6 +126,13 @@ impl Entries {
         }
     }
 
+    /// Returns the name and the scope under which servers store `entry`.
+    pub(super) fn key_of(&self, entry: EntryId) -> (NetbiosName, ScopeId) {
+        let number = self.name_numbers[entry.index()] as usize;
+        let scope = self.as_further(entry).map_or(ScopeId::none(), |further| further.scope.clone());
+        (NetbiosName::from_bytes(self.names.names()[number]), scope)
+    }
+
     /// Returns the address of `entry` if it is a member of a list.
     pub(super) fn member_of(&self, entry: EntryId) -> Option<Ipv4Addr> {
         self.as_further(entry)?.member

@@ -19,6 +19,6 @@ mod registrations;
 mod tracker;
 mod waits;
 
-pub(super) use entries::EntryId;
+pub(crate) use entries::EntryId;
 pub(super) use tracker::{Database, Propagation};
 pub(super) use waits::Lack;

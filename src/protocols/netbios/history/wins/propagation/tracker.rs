@@ -190,6 +190,25 @@ impl Propagation {
         self.waits.lag.longest.as_ref()
     }
 
+    /// Returns the entry, the period and the refusing servers of the longest dispute up to `now`.
+    pub(crate) fn longest_dispute(
+        &self,
+        now: SimTime,
+    ) -> Option<(EntryId, std::ops::Range<SimTime>, &SortedSet<usize>)> {
+        self.disputes.longest(now)
+    }
+
+    /// Returns the name and the scope under which servers store `entry`.
+    pub(crate) fn key_of(&self, entry: EntryId) -> (NetbiosName, ScopeId) {
+        self.entries.key_of(entry)
+    }
+
+    /// Returns the time and the owner of the latest change of `entry` up to `at`, and whether it is a removal.
+    pub(crate) fn change_by(&self, entry: EntryId, at: SimTime) -> Option<(SimTime, Owner, bool)> {
+        let (at, right, owner) = self.waits.change_by(entry, at)?;
+        Some((at, owner, right == Answer::NONE))
+    }
+
     /// Returns the entries on which a server may be behind now.
     pub(crate) fn unsettled(&self) -> Vec<EntryId> {
         self.entries.all().filter(|&entry| !self.is_settled(entry)).collect()

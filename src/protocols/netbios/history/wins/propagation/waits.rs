@@ -121,6 +121,16 @@ impl Waits {
         self.get(self.entry(entry).latest).owner
     }
 
+    /// Returns the time, the right answer and the owner of the latest change of `entry` up to `at`.
+    pub(super) fn change_by(
+        &self,
+        entry: EntryId,
+        at: SimTime,
+    ) -> Option<(SimTime, Answer, Owner)> {
+        let (_, change) = self.changes_of(entry).find(|(_, change)| change.at <= at)?;
+        Some((change.at, change.right, change.owner))
+    }
+
     /// Returns `true` if `entry` is or has been disputed.
     #[inline]
     pub(super) fn was_disputed(&self, entry: EntryId) -> bool {
