@@ -132,6 +132,17 @@ fn assert_three_losses(nodes: &str) {
 }
 
 #[test]
+fn an_edit_where_the_resource_does_not_run_is_charged_to_no_fault() {
+    let case = include_str!("../data/waits/three-losses.toml").replace("both-nodes", "node-1");
+    let text = workspace(&case).run(0, "run case.toml -v").stdout;
+    let (_, rows) = text.split_once("\nfaults\n").unwrap();
+    let losses = rows.split("Lost registry changes: ").skip(1);
+    let counts = Vec::from_iter(losses.filter_map(|rest| rest.split_whitespace().next()));
+    // The first two are those of the faults, and the last is that of the step.
+    assert_eq!(counts, ["3", "6", "1"], "{text}");
+}
+
+#[test]
 fn losses_that_lie_far_apart_get_a_chart_each() {
     let folder = workspace(EDIT_AND_CRASH);
     folder.run(0, "run case.toml --out out");
