@@ -203,7 +203,8 @@ impl Propagation {
         self.entries.key_of(entry)
     }
 
-    /// Returns the time and the owner of the latest change of `entry` up to `at`, and whether it is a removal.
+    /// Returns the time and the owner of the latest change of `entry` up to `at`, and whether it is a
+    /// removal.
     pub(crate) fn change_by(&self, entry: EntryId, at: SimTime) -> Option<(SimTime, Owner, bool)> {
         let (at, right, owner) = self.waits.change_by(entry, at)?;
         Some((at, owner, right == Answer::NONE))
