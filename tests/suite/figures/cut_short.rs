@@ -3,10 +3,10 @@
 use crate::support::workspace::Workspace;
 use serde_json::Value;
 
-const FAILOVER_EVENING: &str = include_str!("../data/waits/failover-evening.toml");
-const FAILOVER_LONGER: &str = include_str!("../data/waits/failover-longer.toml");
-const LISTS_EVENING: &str = include_str!("../data/waits/lists-evening.toml");
-const IDLE_NODE: &str = include_str!("../data/waits/idle-node.toml");
+const FAILOVER_EVENING: &str = include_str!("../data/convergence/failover-evening.toml");
+const FAILOVER_LONGER: &str = include_str!("../data/convergence/failover-longer.toml");
+const LISTS_EVENING: &str = include_str!("../data/convergence/lists-evening.toml");
+const IDLE_NODE: &str = include_str!("../data/convergence/idle-node.toml");
 
 const HOUR: f64 = 3600.0;
 

@@ -4,7 +4,7 @@
 //! settled, and the next stage resumes from a snapshot of that moment. So do new connections and the
 //! operator.
 
-use super::expiry::{Disturbance, Expiry, LongRun};
+use super::expiry::{Expiry, Impediments, LongRun};
 use super::exposure::{Absences, clients};
 use super::failures::{PlannedFailure, failures, length_of, step_edits};
 use super::harm::{Reference, repetition, with_lookups};
@@ -91,7 +91,7 @@ pub(super) struct Trunk {
     servers: Vec<Option<HostId>>,
     /// A digest for each idle node. Nodes with equal digests are interchangeable.
     pub roles: SortedMap<HostId, u64>,
-    disturbance: Disturbance,
+    impediments: Impediments,
 }
 
 /// A case that has been run.
@@ -113,9 +113,9 @@ pub(super) struct Trial {
     /// The assumptions that the run has consulted.
     #[serde(skip)]
     pub assumptions: Vec<Assumption>,
-    /// What keeps hosts from renewing, if more could be lost by expiry than the outcome shows.
+    /// The renewals that are prevented, if more could be lost by expiry than the outcome shows.
     #[serde(skip)]
-    pub disturbance: Option<Disturbance>,
+    pub impediments: Option<Impediments>,
 }
 
 /// A run that is to be followed until it has settled.
@@ -410,7 +410,7 @@ impl Bench {
             ended_ns: seen.ended.nanos(),
             settles_in_ns: seen.last_change.since(fails_at).nanos(),
             assumptions: seen.assumptions,
-            disturbance: None,
+            impediments: None,
         };
         replication::enter(&seen.servers, &self.usual_servers, &self.setting, &mut trial.outcome);
         if self.reconnects() {
@@ -435,12 +435,12 @@ impl Bench {
         if seen.has_any_split {
             trial.outcome.verdict = trial.outcome.verdict.max(Survival::SplitBrain);
         }
-        let mut disturbance = seen.disturbance;
-        disturbance.allow_for(&seen.services, &self.healthy.servers, self);
-        if disturbance.exceeds(&self.healthy.disturbance)
+        let mut impediments = seen.impediments;
+        impediments.allow_for(&seen.services, &self.healthy.servers, self);
+        if impediments.exceeds(&self.healthy.impediments)
             && self.awaits_expiry(case, &trial.outcome)
         {
-            trial.disturbance = Some(disturbance);
+            trial.impediments = Some(impediments);
         }
         let mut down = seen.services.iter().filter(|service| service.served_by.is_none());
         trial.outcome.is_outside = case.second().is_none()
@@ -788,9 +788,9 @@ impl Trunk {
         let mut snapshot = wanted_snapshot(at, setting);
         let mut pins = Vec::new();
         let mut roles = SortedMap::new();
-        let mut disturbance = Disturbance::default();
+        let mut impediments = Impediments::default();
         let mut at_end = |world: &World| {
-            disturbance = Disturbance::find(&setting.lifetimes, world, at);
+            impediments = Impediments::find(&setting.lifetimes, world, at);
             for find in contributions(plan).into_iter().filter_map(|plugin| plugin.placement) {
                 let placement = find(plan, world);
                 pins.extend(placement.edits);
@@ -809,7 +809,7 @@ impl Trunk {
         let result = runner.run("", plan, options)?;
         let servers =
             setting.services.iter().map(|own| same_service(own, &result)?.served_by).collect();
-        Ok((Trunk { snapshot, pins, servers, roles, disturbance }, result))
+        Ok((Trunk { snapshot, pins, servers, roles, impediments }, result))
     }
 }
 

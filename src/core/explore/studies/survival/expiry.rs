@@ -1,8 +1,8 @@
 //! Follows a failure until every record, lease and cache entry from before it has expired.
 //!
-//! That takes weeks, so three things keep it affordable. Only a failure that [disturbs](Disturbance) some
+//! That takes weeks, so three things keep it affordable. Only a failure that [impedes](Impediments) some
 //! renewal is followed. The workloads are replaced by sparse ones. And the alternatives of a case share its
-//! run if they disturb the same renewals. If the run is too long even so, the case gets a caveat.
+//! run if they impede the same renewals. If the run is too long even so, the case gets a caveat.
 
 use super::bench::{Bench, Trial};
 use super::harm::with_lookups;
@@ -34,12 +34,12 @@ const SAMPLE: SimDuration = SimDuration::from_hours(1);
 const RECONNECTIONS: u64 = 32;
 /// The least number of lookups of a name that must fail in a row; see [`failures_needed`].
 const FAILURES_MIN: usize = 3;
-/// Bad luck may pass for a loss in one of this many runs.
+/// The number of runs in one of which random packet loss may pass for a lost name.
 const RUNS_PER_FALSE_LOSS: usize = 1_000;
 
-/// What keeps hosts from renewing their records, leases and cache entries.
+/// The conditions that keep hosts from renewing their records, leases and cache entries.
 #[derive(Clone, Default, PartialEq, Eq)]
-pub(super) struct Disturbance {
+pub(super) struct Impediments {
     /// The servers that are down.
     down: SortedSet<HostId>,
     /// Each running server with each running client that faults separate from it.
@@ -48,7 +48,7 @@ pub(super) struct Disturbance {
     successors: SortedSet<HostId>,
 }
 
-/// What the long run of a case has shown.
+/// The outcome of the long run of a case.
 #[derive(Clone)]
 pub(super) enum Expiry {
     Watched {
@@ -98,10 +98,10 @@ struct Streak {
     effect: Harm,
 }
 
-impl Disturbance {
+impl Impediments {
     /// Returns the servers of the `lifetimes` that are down or out of reach in `world`.
-    pub(super) fn find(lifetimes: &[Lifetime], world: &World, now: SimTime) -> Disturbance {
-        let mut found = Disturbance::default();
+    pub(super) fn find(lifetimes: &[Lifetime], world: &World, now: SimTime) -> Impediments {
+        let mut found = Impediments::default();
         for Lifetime { servers, clients, .. } in lifetimes {
             for &server in servers {
                 if !world.host(server).is_running() {
@@ -137,7 +137,7 @@ impl Disturbance {
                 self.successors.insert(new);
             }
         }
-        // Without lookups, nobody misses the name of an idle node, and weeks of heartbeats are slow.
+        // Without lookups, no host misses the name of an idle node, and weeks of heartbeats are slow.
         let users = plan.users();
         let is_idle = |host: HostId| {
             plan.failover_sets().iter().any(|set| set.hosts.contains(&host))
@@ -150,8 +150,8 @@ impl Disturbance {
         }
     }
 
-    /// Returns whether anything is disturbed that is not in the `usual` run.
-    pub(super) fn exceeds(&self, usual: &Disturbance) -> bool {
+    /// Returns whether anything is impeded that is not in the `usual` run.
+    pub(super) fn exceeds(&self, usual: &Impediments) -> bool {
         self.down.iter().any(|server| !usual.down.contains(server))
             || self.severed.iter().any(|pair| !usual.severed.contains(pair))
             || !self.successors.is_empty()
@@ -168,7 +168,7 @@ impl LongRun {
         // A name that was still under way would otherwise pass for one that the failure has taken.
         let fails_at = bench.setting.fails_at + bench.setting.replication_left;
         let lifetime = total_lifetime(&bench.setting);
-        // The harm must then last for a while, to be told from bad luck.
+        // The harm must then last for a while, to be told from random packet loss.
         let margin = (lifetime / 4).max(bench.setting.client_patience * 2);
         let end = next_minute(fails_at + lifetime + margin);
         let edits = sparse_edits(bench, fails_at, end);
@@ -425,8 +425,8 @@ impl Expiry {
     }
 }
 
-/// Returns how many lookups must fail in a row to be more than bad luck, of which weeks on a lossy line have
-/// plenty. Of the `successes`, `recoveries` have followed a failure, which is the chance of one.
+/// Returns how many lookups must fail in a row to rule out chance, because weeks on a lossy line have many
+/// failures. Of the `successes`, `recoveries` have followed a failure, which is the chance of one.
 fn failures_needed(recoveries: usize, successes: usize) -> usize {
     let mut needed = 0;
     let mut by_chance = successes * RUNS_PER_FALSE_LOSS;

@@ -6,7 +6,7 @@
 
 use super::bench::{Bench, Trial};
 use super::estimate::{Effort, Estimate, estimate};
-use super::expiry::{Disturbance, Expiry};
+use super::expiry::{Expiry, Impediments};
 use super::ranges;
 use super::rows::{Fold, are_alike};
 use crate::studies::comparison::Outage;
@@ -112,7 +112,7 @@ pub(super) struct Judge<'a> {
     /// The trials of single failures, by their alternatives. A remedy has them judged twice.
     singles: Mutex<SortedMap<(Case, Vec<Variation>), Trial>>,
     /// The long run of each case without any alternative, if it has needed one.
-    expiries: Mutex<SortedMap<Case, Option<(Disturbance, Expiry)>>>,
+    expiries: Mutex<SortedMap<Case, Option<(Impediments, Expiry)>>>,
 }
 
 /// Returns whether assumptions of this `kind` are guesses, rather than owners or luck.
@@ -446,14 +446,14 @@ impl<'a> Judge<'a> {
         let mut trial = bench.try_case(tried, self.context.runner)?;
         trial.is_swapped = tried != named;
         let mut long_run = None;
-        if let Some(disturbance) = trial.disturbance.take() {
+        if let Some(impediments) = trial.impediments.take() {
             let plain = if given.is_empty() { None } else { self.plain_expiry(case)? };
             let expiry = match plain {
-                Some((same, expiry)) if same == disturbance => expiry,
+                Some((same, expiry)) if same == impediments => expiry,
                 _ => bench.try_expiry(tried, self.context.is_exhaustive, self.context.runner)?,
             };
             bench.enter_expiry(tried, &expiry, &mut trial);
-            long_run = Some((disturbance, expiry));
+            long_run = Some((impediments, expiry));
         }
         if given.is_empty() {
             lock(&self.expiries).insert(case, long_run);
@@ -467,7 +467,7 @@ impl<'a> Judge<'a> {
 
     /// Returns the long run of `case` without any alternative, if it needs one. No other is shared, because
     /// which of those comes first depends on the threads.
-    fn plain_expiry(&self, case: Case) -> Result<Option<(Disturbance, Expiry)>, TrialError> {
+    fn plain_expiry(&self, case: Case) -> Result<Option<(Impediments, Expiry)>, TrialError> {
         if !lock(&self.expiries).contains_key(&case) {
             self.try_case(case, &[])?;
         }

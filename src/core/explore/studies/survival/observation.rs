@@ -1,7 +1,7 @@
 //! Runs one stage of a case, and reads its outcome from the result, the final world and the investigators.
 
 use super::bench::{Bench, Wait};
-use super::expiry::Disturbance;
+use super::expiry::Impediments;
 use super::setting::{JudgedKind, Setting, invariant_violations, same_clients, same_service};
 use crate::run::RunOptions;
 use crate::run::results::investigation::Investigation;
@@ -51,7 +51,7 @@ pub(super) struct Observation {
     /// Empty unless replication is judged.
     pub servers: Vec<ReplicatingServer>,
     /// Empty except with [`Wait::Everything`].
-    pub disturbance: Disturbance,
+    pub impediments: Impediments,
     /// Whether any service, judged or not, has run on two nodes at once.
     pub has_any_split: bool,
     /// The added failures of lookups that no later lookup has ended.
@@ -112,10 +112,10 @@ pub(super) fn observe(
     let mut procedures = Vec::new();
     let mut memory = Memory::default();
     let mut servers = Vec::new();
-    let mut disturbance = Disturbance::default();
+    let mut impediments = Impediments::default();
     let mut at_end = |world: &World| {
         if wait == Wait::Everything {
-            disturbance = Disturbance::find(&setting.lifetimes, world, ended);
+            impediments = Impediments::find(&setting.lifetimes, world, ended);
         }
         servers.extend(setting.replication.into_iter().flat_map(|find| find(plan, world, ended)));
         for remember in setting.memories.iter().filter(|_| wait == Wait::Clients) {
@@ -203,7 +203,7 @@ pub(super) fn observe(
         running: running.keys().copied().collect(),
         memory,
         servers,
-        disturbance,
+        impediments,
         has_any_split: has_split(&result),
         lost_names,
         events: result.events,

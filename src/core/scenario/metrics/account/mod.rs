@@ -31,8 +31,8 @@ pub struct Account {
 }
 
 impl Account {
-    /// Decides the account of `result`. `blame` is called with each incident, the first failure before
-    /// all others, and returns `None` if the blame was not worked out.
+    /// Decides the account of `result`. `blame` is called with each incident whose blame is open, the
+    /// first failure before all others, and returns `None` if the blame was not worked out.
     ///
     /// # Errors
     ///
@@ -47,7 +47,9 @@ impl Account {
         let failed = result.expectations.iter().position(|one| Some(one) == first);
         account.failure = failed.and_then(|index| result.incident_of_failure(index));
         for incident in account.failure.iter_mut().chain(&mut incidents) {
-            incident.blame = blame(incident)?;
+            if incident.blame.is_none() {
+                incident.blame = blame(incident)?;
+            }
         }
         account.incidents = incidents::join(incidents);
 

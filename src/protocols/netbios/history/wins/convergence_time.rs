@@ -29,6 +29,13 @@ pub(crate) struct ConvergenceGauge<'a> {
     open_lacks: Vec<Vec<Lack>>,
 }
 
+/// The convergence after one fault.
+pub(crate) struct Reading {
+    pub(crate) recovery: Recovery,
+    /// The server and the entry that `recovery` waits for, if that server is behind to the end of the run.
+    pub(crate) open_lack: Option<(usize, EntryId)>,
+}
+
 /// A period in which a server kept the servers from having converged.
 #[derive(Clone)]
 struct Obstacle {
@@ -79,7 +86,7 @@ impl<'a> ConvergenceGauge<'a> {
 
     /// Returns the convergence after `fault`, or `None` if the fault has neither stopped a server nor lain
     /// between two. A fault without an end must also be holding up replication.
-    pub(crate) fn after(&self, fault: &Disturbance<'_>, draws_charts: bool) -> Option<Recovery> {
+    pub(crate) fn after(&self, fault: &Disturbance<'_>, draws_charts: bool) -> Option<Reading> {
         let has_stopped =
             |server| fault.occurrences.iter().any(|own| self.has_stopped(own, server));
         let stopped = SortedSet::from_iter((0..self.servers.len()).filter(|&own| has_stopped(own)));
@@ -131,7 +138,9 @@ impl<'a> ConvergenceGauge<'a> {
         if draws_charts {
             self.add_backlogs(servers, &obstacles, is_due, fault, &mut recovery);
         }
-        Some(recovery)
+        let open = last.filter(|last| last.period.end == SimTime::MAX);
+        let open_lack = open.and_then(|last| Some((last.server, last.entry?)));
+        Some(Reading { recovery, open_lack })
     }
 
     /// Adds the periods that end after `moment` in which `server` did not run, or had a lack that `is_due`.

@@ -38,7 +38,7 @@ pub(crate) fn after_faults(
     else {
         return Vec::new();
     };
-    faults.iter().filter_map(|fault| gauge.after(fault, draws_charts)).collect()
+    faults.iter().filter_map(|fault| Some(gauge.after(fault, draws_charts)?.recovery)).collect()
 }
 
 /// Adds the counts of the servers, the charts of their queues, and warnings that explain why running

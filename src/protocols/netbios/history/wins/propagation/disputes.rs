@@ -146,12 +146,19 @@ impl Disputes {
         entries
     }
 
-    /// Returns `true` if a dispute ended at `at`, or is still open if that is `None`.
-    pub(super) fn has_one_until(&self, at: Option<SimTime>) -> bool {
-        match at {
-            Some(at) => self.ended.iter().any(|dispute| dispute.period.end == at),
-            None => !self.open.is_empty(),
-        }
+    /// Returns the entry, the period and the refusing servers of the longest dispute up to `now`.
+    pub(super) fn longest(
+        &self,
+        now: SimTime,
+    ) -> Option<(EntryId, Range<SimTime>, &SortedSet<usize>)> {
+        let ended = self.ended.iter().map(|own| (own.entry, own.period.clone(), &own.servers));
+        let open = self.open.iter().map(|(&entry, own)| (entry, own.since..now, &own.servers));
+        ended.chain(open).max_by_key(|(_, period, _)| period.end.since(period.start))
+    }
+
+    /// Returns `true` if a dispute ended at `at`.
+    pub(super) fn has_ended_at(&self, at: SimTime) -> bool {
+        self.ended.iter().any(|dispute| dispute.period.end == at)
     }
 
     /// Adds the metric and the list of disputes of a run that ended at `end`. The members of a list

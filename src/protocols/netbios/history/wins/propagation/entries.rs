@@ -116,14 +116,16 @@ impl Entries {
 
     /// Returns the name of `entry` with its scope, such as `CORP<1C>`.
     pub(super) fn name_of(&self, entry: EntryId, page: CodePage) -> String {
+        let (name, scope) = self.key_of(entry);
+        let name = name.to_string_in(page);
+        if scope.is_none() { name } else { format!("{name}.{}", scope.text_in(page)) }
+    }
+
+    /// Returns the name and the scope under which servers store `entry`.
+    pub(super) fn key_of(&self, entry: EntryId) -> (NetbiosName, ScopeId) {
         let number = self.name_numbers[entry.index()] as usize;
-        let name = NetbiosName::from_bytes(self.names.names()[number]).to_string_in(page);
-        match self.as_further(entry) {
-            Some(further) if !further.scope.is_none() => {
-                format!("{name}.{}", further.scope.text_in(page))
-            }
-            _ => name,
-        }
+        let scope = self.as_further(entry).map_or(ScopeId::none(), |further| further.scope.clone());
+        (NetbiosName::from_bytes(self.names.names()[number]), scope)
     }
 
     /// Returns the address of `entry` if it is a member of a list.

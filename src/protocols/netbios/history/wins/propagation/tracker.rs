@@ -10,6 +10,7 @@ use crate::machines::wins::{
     NameKind, NameRecord, NameTable, Observation, Owner, RecordState, VersionId,
 };
 use std::net::Ipv4Addr;
+use std::ops::Range;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::Readings;
 use winstorm_scenario::metrics::distribution::WaitEnd;
@@ -190,6 +191,26 @@ impl Propagation {
         self.waits.lag.longest.as_ref()
     }
 
+    /// Returns the entry, the period and the refusing servers of the longest dispute up to `now`.
+    pub(crate) fn longest_dispute(
+        &self,
+        now: SimTime,
+    ) -> Option<(EntryId, Range<SimTime>, &SortedSet<usize>)> {
+        self.disputes.longest(now)
+    }
+
+    /// Returns the name and the scope under which servers store `entry`.
+    pub(crate) fn key_of(&self, entry: EntryId) -> (NetbiosName, ScopeId) {
+        self.entries.key_of(entry)
+    }
+
+    /// Returns the time and the owner of the latest change of `entry` up to `at`, and whether it is a
+    /// removal.
+    pub(crate) fn change_by(&self, entry: EntryId, at: SimTime) -> Option<(SimTime, Owner, bool)> {
+        let (at, right, owner) = self.waits.change_by(entry, at)?;
+        Some((at, owner, right == Answer::NONE))
+    }
+
     /// Returns the entries on which a server may be behind now.
     pub(crate) fn unsettled(&self) -> Vec<EntryId> {
         self.entries.all().filter(|&entry| !self.is_settled(entry)).collect()
@@ -220,9 +241,9 @@ impl Propagation {
         entries
     }
 
-    /// Returns `true` if a dispute ended at `at`, or is still open if that is `None`.
-    pub(crate) fn has_dispute_until(&self, at: Option<SimTime>) -> bool {
-        self.disputes.has_one_until(at)
+    /// Returns `true` if a dispute ended at `at`.
+    pub(crate) fn has_ended_dispute_at(&self, at: SimTime) -> bool {
+        self.disputes.has_ended_at(at)
     }
 
     fn read_all(&mut self, database: Database<'_>, occasion: Occasion) {
