@@ -62,6 +62,9 @@ impl FailureSelection {
                 for one in result.expectations.iter().filter(|one| one.verdict != Verdict::Pass) {
                     noteln!("  `{}` is inconclusive: {}", one.title(), one.describe());
                 }
+                for metric in result.measured.unfulfilled.keys() {
+                    noteln!("to explain a lower bound, add:  --metric {metric}");
+                }
             } else {
                 noteln!("seed {} does not fail", result.seed);
                 if let Some(headline) = result.account.headlines.first() {

@@ -156,6 +156,13 @@ fn unknown_key(
                 format!("did you mean `{target}`? it is a key of {tables}")
             })
         }
+        // The similar key may do something else, as `boot` does for `reboot`.
+        (Some(_), Some(AliasTarget::Elsewhere(target, tables)))
+            if target == key && !names_target =>
+        {
+            let tables = listed(None, tables.into_iter(), TABLES_LISTED);
+            diagnostic.suggest(near).note(format!("`{key}` is a key of {tables}"))
+        }
         _ => diagnostic.suggest(near),
     };
     UnknownKey { diagnostic: diagnostic.note(accepted_keys(near)), meant: near }

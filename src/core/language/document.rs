@@ -265,7 +265,7 @@ fn convert(place: &dyn Fn(Range<usize>) -> Span, read: &Spanned<DeValue<'_>>) ->
         }
         DeValue::Float(_) => Toml::Other("a float"),
         DeValue::Boolean(on) => Toml::Switch(*on),
-        DeValue::Datetime(_) => Toml::Other("a date"),
+        DeValue::Datetime(_) => Toml::Other("a date or time without quotes"),
         DeValue::Array(items) => Toml::List(items.iter().map(|i| convert(place, i)).collect()),
         DeValue::Table(table) => Toml::Table(convert_table(place, table)),
     };

@@ -140,7 +140,14 @@ pub fn time(text: &str) -> Parsed<SimTime> {
 ///
 /// Returns an error if either end is invalid or the range is reversed.
 pub fn time_range(text: &str) -> Parsed<(SimTime, SimTime)> {
-    pair(text, "the range ends before it starts", time)
+    pair(text, "the range ends before it starts", time).map_err(|error| {
+        // A range such as `22:00..04:00` is meant to end on the next day.
+        let meant = text.split_once("..").and_then(|(low, high)| {
+            let next_day = time(low).ok()?.0 / SimDuration::from_days(1).0 + 1;
+            time_of_day(high).ok().map(|_| format!("{low}..{next_day}d {}", high.trim()))
+        });
+        ParseError { meant: meant.or(error.meant), ..error }
+    })
 }
 
 /// Parses a time of day such as `02:00` or `02:00:30` into the time since midnight.

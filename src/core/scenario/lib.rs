@@ -112,8 +112,9 @@ pub use plan::workload::{
 pub use plugin::conflicts::PluginError;
 pub use plugin::list::Plugins;
 pub use plugin::resilience::{
-    ApplicationFailure, Defect, FindRecoveries, FindReplication, Lifetime, Maintenance, Margin,
-    Memory, Placement, Procedure, Remedy, Remember, ReplicatingServer, Resilience, TimedStep,
+    ApplicationFailure, Defect, FindRecoveries, FindReplication, HostTest, Lifetime, Maintenance,
+    Margin, Memory, Placement, Procedure, Remedy, Remember, ReplicatingServer, Resilience,
+    TimedStep,
 };
 pub use plugin::setup::{
     Cells, EntityKind, EntryDescription, ExplainSections, IdleService, KeywordMatch, ReadPass,

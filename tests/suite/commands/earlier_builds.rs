@@ -207,6 +207,24 @@ fn stored_survival_tables_are_shown_whole_and_compared() {
 }
 
 #[test]
+fn a_stored_table_claims_no_more_than_its_release_saw() {
+    let here = stored_by("0.3.0");
+    let mut table = json(&here, "survive-pairs/survival.json");
+    let last = table["rows"].as_array().unwrap().len() - 1;
+    let case = &mut table["rows"][last]["cases"][0];
+    assert_eq!(case["verdict"], "survives");
+    let caveat = "A group runs on two nodes at once for a while (split brain).";
+    case["caveats"] = serde_json::json!([{ "kind": "integrity", "text": caveat }]);
+    table["columns"][0]["kind"] = "lookups".into();
+    here.write("survive-pairs/survival.json", &table.to_string());
+
+    let shown = here.shell(0, "winstorm compare survive-pairs --format json").json();
+    assert_eq!(shown["rows"][last]["cases"][0]["verdict"], "split-brain");
+    let text = here.shell(0, "winstorm compare survive-pairs -v").stdout;
+    assert_contains(&text, &["did not wait for records or leases to expire"]);
+}
+
+#[test]
 #[ignore = "needs thousands of runs"]
 fn unfinished_work_of_another_build_is_left_alone_and_the_advice_works() {
     for build in BUILDS {

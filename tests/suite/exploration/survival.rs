@@ -8,6 +8,7 @@ mod expiry;
 mod hosts_that_are_off;
 mod integrity;
 mod replication;
+mod unseen;
 mod usual_designs;
 
 use crate::support::assert_contains;

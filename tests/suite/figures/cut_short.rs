@@ -176,8 +176,8 @@ fn a_lookup_and_a_browse_request_count_until_their_host_goes_down() {
 
 #[test]
 fn an_overload_that_a_power_cut_ends_was_not_worked_off() {
-    let rest = "host.'desk-{1..300}' = { on = 'campus', nbt.servers = ['wins'] }
-        workload.monday.boot_storm = { hosts = 'desk-*', at = '10min', within = '5s' }
+    let rest = "host.'pc-{1..300}' = { on = 'campus', nbt.servers = ['wins'] }
+        workload.monday.boot_storm = { hosts = 'pc-*', at = '10min', within = '5s' }
         fault = [{ at = '11min', power_cut = 'wins' }]";
     let network =
         BRANCH.replace("shop = '10.2.0.0/24'", "campus = '10.2.0.0/22'").replace("shop", "campus");
@@ -191,7 +191,7 @@ fn browse_lists_that_are_switched_off_have_not_recovered() {
     let later = summary(0, &LISTS_EVENING.replace("18:00", "19:00"));
     assert!(matches!(longest(&later, name), (120.0.., false)));
 
-    // Nobody sees the lists recover from a fault that ends at night, or never.
+    // The lists are not seen to recover from a fault that ends at night, or never.
     assert_cut_short(&summary(0, &LISTS_EVENING.replace("5h59min", "7h")), name, 0.0, 0.0);
     let permanent = summary(0, &LISTS_EVENING.replace("lasts = \"5h59min\", ", ""));
     assert_cut_short(&permanent, name, 5.5 * HOUR, 0.5 * HOUR);
@@ -312,5 +312,43 @@ fn an_ordinary_evening_makes_no_figure_a_lower_bound() {
     ] {
         let (_, is_lower_bound) = longest(&run, name);
         assert!(!is_lower_bound, "{name}");
+    }
+}
+
+#[test]
+fn a_client_that_does_not_ask_again_lacks_a_name_only_while_its_server_is_down() {
+    let more = "host.files = { on = 'head', boot = '5min', nbt.servers = ['wins'] }
+        fault = [{ at = '02:00', lasts = '5min', power_cut = 'wins' }]
+        step = [{ at = '02:01', lookup = { on = 'pc', name = 'files' } }";
+    for evening in ["]", ", { at = '02:50', shut_down = 'pc' }]"] {
+        let run = summary(0, &format!("{BRANCH}{more}{evening}"));
+        let metric = &run["metrics"]["loss.unresolved_time"];
+        let seconds = metric["max"].as_f64().or(metric["value"].as_f64()).unwrap();
+        assert!((240.0..300.0).contains(&seconds) && metric["is_lower_bound"] != true, "{metric}");
+    }
+}
+
+#[test]
+fn a_client_behind_its_own_cut_waits_for_no_node_until_all_are_out() {
+    let text = "title = 't'
+        duration = '30min'
+        subnet = { room = '10.1.0.0/24', hub = '10.2.0.0/24', office = '10.3.0.0/24' }
+        link = { to-room.joins = ['hub', 'room'], to-office.joins = ['hub', 'office'] }
+        host.'node-{1..2}' = { on = 'room', profile = 'w2k3' }
+        fault = [
+            { at = '6min', loss = { on = 'to-office', odds = '100%' } },
+            { at = '9min', lasts = '90s', loss = { on = 'to-room', odds = '100%' } },
+        ]
+        [cluster.prod]
+        nodes = 'node-*'
+        networks.room = 'all'
+        quorum = 'quorum'
+        disk.quorum.letter = 'Q'
+        group.sales.resource.ip = { type = 'ip-address', address = '10.1.0.250' }";
+    let folder = Workspace::with(&[]);
+    folder.write("case.toml", text);
+    for (until, seconds) in [("10min", 60.0), ("30min", 90.0)] {
+        let run = folder.run(0, &format!("run case.toml --until {until} --format json")).json();
+        assert_cut_short(&run, "failover.time", seconds, 0.1);
     }
 }

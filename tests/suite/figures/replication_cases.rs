@@ -209,3 +209,14 @@ fn a_longer_run_does_not_shorten_the_wait_for_a_change_that_was_destroyed() {
         assert!((lag_until(end) - 1650.0).abs() <= TOLERANCE, "{end}: {}", lag_until(end));
     }
 }
+
+#[test]
+fn a_cut_without_an_end_is_not_measured_by_the_outage_of_another_fault() {
+    let text = case("endless-cut-evening")
+        .replace("fault = [", "fault = [{ at = '09:00', pause = 'wins-b' }, ");
+    let unfulfilled = lab::run(&text).measured.unfulfilled;
+    assert!(
+        unfulfilled.get(CONVERGENCE).is_none_or(|text| !text.contains("did not run")),
+        "{unfulfilled:?}"
+    );
+}

@@ -16,6 +16,9 @@ const NETWORKS: u64 = 24;
 const PRECISION: f64 = 0.002;
 /// The time by which other records in the same pull can delay a record, in seconds.
 const TRANSFER: f64 = 15.0;
+/// The time for which a pull can wait for a partner that does not answer, in seconds.
+const RETRIES: f64 = 30.0;
+const LIST: &str = "CORP<1C>";
 const LAG: &str = "replication.lag";
 /// The ends of the names of the metrics whose largest value is the longest wait.
 const WAITS: &[&str] = &[
@@ -34,19 +37,17 @@ fn nothing_that_happens_later_shortens_the_longest_wait() {
     let check = |number| {
         let mut week = Week::generate(number);
         let moment = draw_moment(&week, &mut Random::new(number, "moment"));
-        let plain = plan(&week.text());
-        let mut early = waits(run_plan(&plain, stop_at(seconds(moment))));
+        let mut early = waits(run_plan(&plan(&week.text()), stop_at(seconds(moment))));
         // Another occurrence gives a fault another last end, from which its waits then count.
         for (index, fault) in week.faults.iter().enumerate() {
             if fault.repeats > 0 && fault.end() >= moment {
                 early.retain(|wait| !wait.name.starts_with(&format!("fault.f{index}.")));
             }
         }
-        let mut problems = shortened(&early, &run_default(&plain), moment, "a longer run");
+        let mut problems = shortened_in(&week, &early, None, moment, "a longer run");
         week.add_step(moment + 1, "shut_down = 'clients'");
         let morning = seconds(week.duration.min(moment + DAY));
-        let evening = run_plan(&plan(&week.text()), stop_at(morning));
-        problems.extend(shortened(&early, &evening, moment, "an evening"));
+        problems.extend(shortened_in(&week, &early, Some(morning), moment, "an evening"));
         Outcome::of(&problems, early.iter().any(|wait| wait.is_lower_bound))
     };
     check_networks(NETWORKS, 30, check, |number| Week::generate(number).text());
@@ -99,18 +100,38 @@ fn a_longer_cut_never_makes_a_change_arrive_sooner() {
                     && (later.from..=sooner).contains(&dispute.from)
             };
             is_delayed |= later.until > sooner;
+            // A pull that waits for a partner beyond the cut asks the others later, and so gets what they
+            // have just stored.
+            let is_caught_by_late_pull = later.seconds() < RETRIES;
             if sooner.since(later.until).as_secs_f64() > TRANSFER
+                && !later.is_cut_short
+                && !is_caught_by_late_pull
                 && !disputes.iter().any(is_disputed)
             {
                 problems.push(format!("a wait lasts {later}, and not until {sooner}"));
             }
         }
-        let converged =
-            |run: &Oracle, end| end as f64 + figure(&run.result, "fault.f0.convergence_time");
-        for (what, with_short, with_long) in [
-            ("the lag", figure(&short.result, LAG), figure(&long.result, LAG)),
-            ("the moment of convergence", converged(&short, short_end), converged(&long, long_end)),
-        ] {
+        // The figures compare only if the wait behind them is not one that the shorter cut has alone: that for
+        // a record which its server has lost since, or for the end of a conflict.
+        let mut figures = Vec::new();
+        let lag = longest(short.lags());
+        if long.lags().iter().any(|other| {
+            other.about == lag.about && other.from <= lag.from && lag.from < other.until
+        }) {
+            figures.push(("the lag", figure(&short.result, LAG), figure(&long.result, LAG)));
+        }
+        if let Convergence::Measured(last) = short.convergence("f0")
+            && !disputes.iter().any(|dispute| last.about.starts_with(&dispute.about))
+        {
+            let converged =
+                |run: &Oracle, end| end as f64 + figure(&run.result, "fault.f0.convergence_time");
+            figures.push((
+                "the moment of convergence",
+                converged(&short, short_end),
+                converged(&long, long_end),
+            ));
+        }
+        for (what, with_short, with_long) in figures {
             if with_long + TRANSFER < with_short {
                 problems.push(format!("{what} is {with_long} s instead of {with_short} s"));
             }
@@ -181,6 +202,35 @@ fn both_figures_equal_the_independent_calculation() {
     check_networks(2 * NETWORKS, 90, check, |number| Week::generate(number).text());
 }
 
+#[test]
+fn both_figures_are_right_in_rare_networks() {
+    for (number, rarity) in [
+        (499, "a list expires on its owner, with the member of another server"),
+        (596, "a server is restored from the image of its wiped disk"),
+        (1399, "a banned owner is wiped, and reaches its old version again"),
+        (1883, "a merge brings back members that their owner has removed"),
+        (3378, "a server loses an answer that a filter then withholds"),
+    ] {
+        assert_eq!(
+            compare_with_oracle(&Week::generate(number).text(), None),
+            Outcome::Confirmed,
+            "{rarity}"
+        );
+    }
+}
+
+#[test]
+fn the_networks_have_weeks_evenings_many_controllers_conflicts_and_long_faults() {
+    let weeks = Vec::from_iter((1..=100).map(Week::generate));
+    let texts = Vec::from_iter(weeks.iter().map(Week::text));
+    for feature in [".routine", "host.dc-27", "PRINTER#20", "scope = 'lab'", "pause = ", ".roaming"]
+    {
+        assert!(texts.iter().any(|text| text.contains(feature)), "{feature}");
+    }
+    let lengths = weeks.iter().flat_map(|week| &week.faults).filter_map(|fault| fault.lasts);
+    assert!(lengths.clone().min() < Some(2 * MINUTE) && lengths.max() > Some(14 * DAY));
+}
+
 /// Compares the lag, the convergence times and the longest dispute of a run with those of the oracle.
 pub(super) fn compare_with_oracle(text: &str, until: Option<SimTime>) -> Outcome {
     let oracle = Oracle::run(text, until);
@@ -188,7 +238,18 @@ pub(super) fn compare_with_oracle(text: &str, until: Option<SimTime>) -> Outcome
     let is_exercised = lag.seconds() > 0.0;
     let mut problems = Vec::new();
     let mut expected = vec![(LAG.to_string(), lag)];
-    expected.push(("replication.dispute_time".into(), longest(oracle.disputes())));
+    let disputes = oracle.disputes();
+    let dispute = longest(disputes.clone());
+    // A full list can be undisputed for moments while its controllers register again. These divide its dispute
+    // in other places than for the oracle, but hardly change the sum.
+    let sum: f64 =
+        disputes.iter().filter(|own| own.about == dispute.about).map(Wait::seconds).sum();
+    let listed = oracle.result.measured.disputes.iter().filter(|own| own.name == LIST);
+    let listed: f64 = listed.map(|own| own.length(oracle.result.end()).as_secs_f64()).sum();
+    let is_divided = (listed - sum).abs() < sum / 100.0 && (listed - sum).abs() > PRECISION;
+    if !(dispute.about.ends_with(LIST) && is_divided) {
+        expected.push(("replication.dispute_time".into(), dispute));
+    }
     for label in oracle.faults() {
         let name = format!("fault.{label}.convergence_time");
         match (oracle.convergence(label), oracle.result.metric(&name)) {
@@ -235,13 +296,44 @@ fn waits(result: RunResult) -> Vec<Metric> {
 fn shortened(early: &[Metric], later: &RunResult, moment: u64, cause: &str) -> Vec<String> {
     let mut problems = Vec::new();
     for wait in early {
-        if figure(later, &wait.name) + PRECISION < wait.max {
+        if is_shortened(wait, later) {
             let (before, after) = (show(Some(wait)), show(later.metric(&wait.name)));
             problems
                 .push(format!("{} is {before} at {moment} s, but {after} with {cause}", wait.name));
         }
     }
     problems
+}
+
+/// Like [`shortened`], for a run of `week` to its end or `until`.
+fn shortened_in(
+    week: &Week,
+    early: &[Metric],
+    until: Option<SimTime>,
+    moment: u64,
+    cause: &str,
+) -> Vec<String> {
+    let later = run_plan(&plan(&week.text()), stop_at(until.unwrap_or(seconds(week.duration))));
+    let mut early = early.to_vec();
+    early.retain(|wait| is_shortened(wait, &later));
+    // The figure of a fault without an end is a wait that is not fulfilled. One that is fulfilled after all
+    // was not held up by that fault, and counts in the lag alone.
+    for (index, _) in week.faults.iter().enumerate().filter(|(_, fault)| fault.lasts.is_none()) {
+        let name = format!("fault.f{index}.convergence_time");
+        early.retain(|wait| {
+            let is_same = |lag: &Wait| {
+                !lag.is_cut_short
+                    && seconds(moment) < lag.until
+                    && lag.from.as_secs_f64() <= moment as f64 - wait.max + PRECISION
+            };
+            wait.name != name || !Oracle::run(&week.text(), until).lags().iter().any(is_same)
+        });
+    }
+    shortened(&early, &later, moment, cause)
+}
+
+fn is_shortened(wait: &Metric, later: &RunResult) -> bool {
+    figure(later, &wait.name) + PRECISION < wait.max
 }
 
 /// Returns the largest value of a metric, or zero without any.

@@ -37,7 +37,7 @@ pub(super) struct Wait {
     pub about: String,
 }
 
-/// What the definition says about the convergence time of a fault.
+/// The convergence time of a fault according to the definition.
 pub(super) enum Convergence {
     /// The fault had no effect, or its only end is not within the run.
     Absent,

@@ -3,7 +3,7 @@
 use crate::support::campaign::{for_each_scenario, save_file};
 use std::collections::BTreeMap;
 
-/// What one network says about a property.
+/// The result of checking a property on one network.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Outcome {
     /// The property holds, and could have failed.

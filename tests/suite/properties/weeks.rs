@@ -97,7 +97,8 @@ impl Week {
     fn with_faults(number: u64, sites: u64, faults: Vec<Fault>) -> Week {
         let random = &mut Random::new(number, "week");
         let last_end = faults.iter().map(Fault::end).max().expect("there is a fault");
-        let duration = last_end + random.any_magnitude(3 * HOUR, 14 * DAY);
+        // The first PCs start by 09:00.
+        let duration = (last_end + random.any_magnitude(3 * HOUR, 14 * DAY)).max(10 * HOUR);
         let mut week = Week {
             duration,
             servers: Vec::new(),

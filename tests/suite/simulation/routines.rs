@@ -91,6 +91,7 @@ fn more_hosts_a_longer_run_and_a_weekend_change_no_time() {
 fn weekdays_have_the_usual_spellings_and_follow_the_epoch() {
     let text = office_with("off_on = ['tues', 'THURSDAY', 'Sat', 'Sundays']");
     assert_eq!(days(&text, "12:00"), "#.#.#..#");
+    assert_eq!(days(&office_with("off_on = 'Sat, Sun'"), "12:00"), "#####..#");
     // 1 January 2000 was a Saturday.
     assert_eq!(days(&format!("epoch = '2000-01-01'\n{text}"), "12:00"), "..#.#.#.");
     assert_contains(&errors_of(&office_with("off_on = ['S']")), &["invalid value `S`", "Saturday"]);

@@ -113,6 +113,7 @@ fn impossible_repetitions_are_errors() {
             "at = '01:00..03:00'\nevery = '1h'\nuntil = '02:00'",
             "the repetition can end before it starts",
         ),
+        ("at = '22:00..04:00'", "did you mean `22:00..1d 04:00`"),
         ("at = '07:00..09:00'", "is after the end of the run"),
         (
             "every = '1h'\nwhen.message = { from = 'pc-2' }",
@@ -198,4 +199,11 @@ fn a_host_returns_to_its_first_address_and_to_those_of_earlier_moves() {
         &["already belongs to host `laptop`"],
     );
     assert_contains(&errors_of(&follower("s-1", "10.2.0.100")), &["is outside subnet `s-1`"]);
+}
+
+#[test]
+fn a_step_under_another_name_leads_to_the_right_key() {
+    for (keys, hint) in [("reboot = 'pc-2'", "fault"), ("move = { on = 'laptop' }", "`roam`")] {
+        assert_contains(&errors_of(&format!("{BRANCHES}[[step]]\nat = '1h'\n{keys}")), &[hint]);
+    }
 }

@@ -165,7 +165,13 @@ impl Normalizer<'_> {
             _ => false,
         });
         if is_item {
-            node.value = Toml::List(vec![node.clone()]);
+            let mut items = vec![node.clone()];
+            // No weekday has a comma in it, so `Sat, Sun` can only be two.
+            if let Some(text) = node.text().filter(|_| position.keys.ends_with(&["off_on"])) {
+                let day = |day: &str| Item { value: Toml::Text(day.trim().into()), ..node.clone() };
+                items = text.split(',').map(day).collect();
+            }
+            node.value = Toml::List(items);
         }
 
         match (&mut node.value, &position.kinds[..]) {

@@ -39,7 +39,7 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Moves `host` to an address on the subnet `to` that nobody has had, or reports at `span` that the
+    /// Moves `host` to an address on the subnet `to` that no host has had, or reports at `span` that the
     /// subnet is full.
     pub(crate) fn move_to_free_address(
         &mut self,

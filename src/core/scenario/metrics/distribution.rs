@@ -10,7 +10,7 @@ pub type Period = (SimTime, Option<SimTime>);
 /// The way in which a wait ended.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum WaitEnd {
-    /// What was awaited has come.
+    /// The awaited event has occurred.
     Fulfilled,
     /// Something else has ended the wait. See [`Distribution::record_cut_short`].
     CutShort,

@@ -63,7 +63,7 @@ pub struct HarmLog {
     pub periods: Vec<Period>,
     /// The losses in order, if this is a log of lost changes.
     pub lost_changes: Vec<LostChanges>,
-    /// The same harm in disjoint spells, in order. They leave out the stray edits, with which no fault is
+    /// The same harm in disjoint spells, in order. They leave out the undone edits, with which no fault is
     /// charged.
     pub(super) spells: Vec<Spell>,
 }
@@ -77,9 +77,9 @@ pub struct LostChanges {
     pub made: RangeInclusive<SimTime>,
     /// The number of changes.
     pub count: u64,
-    /// Whether a step made the change on a host on which the service was not running. No fault is needed
-    /// for such a change to go astray, although one may decide when that shows.
-    pub is_stray_edit: bool,
+    /// Whether one step made the change, and another lost it by restarting or moving the service. An earlier
+    /// fault may have decided where the service ran, but has not lost the change.
+    pub is_undone_edit: bool,
 }
 
 /// A time of continuous harm.
@@ -187,7 +187,8 @@ impl HarmLog {
     pub fn of_lost_changes(metric: String, lost_changes: Vec<LostChanges>) -> HarmLog {
         let kind = HarmKind::Figure;
         let mut spells: Vec<Spell> = Vec::new();
-        for &LostChanges { at, count, .. } in lost_changes.iter().filter(|own| !own.is_stray_edit) {
+        for &LostChanges { at, count, .. } in lost_changes.iter().filter(|own| !own.is_undone_edit)
+        {
             let until = at + SimDuration(1);
             match spells.last_mut() {
                 Some(last) if at < last.time.end + LOSS_GAP_MAX => {

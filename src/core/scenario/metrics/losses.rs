@@ -5,7 +5,7 @@
 //! exponentially distributed intervals, the average over many clients equals the time during which
 //! lookups would have failed, however rare they are. A slow correct answer counts for its whole
 //! duration. Time is counted only once when a client's lookups overlap, and counting stops when the
-//! client goes down.
+//! client goes down. If the client never asks again, it stops when its lookups would have succeeded.
 //!
 //! *Lost registrations* are counted by the history of the NetBT clients.
 
@@ -20,8 +20,9 @@ metrics! {
         "s", Less, has_lookups, Cost,
         "The time for which the lookups of a client were slow or failed, summed over all clients. \
          A period lasts from the start of a failed lookup until the client's next answered lookup \
-         of any name, however much later the client asks. A lookup that was answered after more \
-         than 1 s counts with its whole duration. Overlapping periods of one client count once.";
+         of any name or, if it never asks again, until WINS or a broadcast would have answered. A \
+         lookup that was answered after more than 1 s counts with its whole duration. Overlapping \
+         periods of one client count once.";
     STALE_ANSWERS = "loss.stale_answers", "Stale or wrong answers", "answers", Less, has_lookups,
         "The number of answers whose address did not lead to a running owner of the name. This is \
          the sum of stale and wrong answers.";
@@ -41,6 +42,8 @@ const OVERLAP_MAX: SimDuration = SimDuration::from_secs(600);
 struct Client {
     /// The earliest start of a failed lookup since the last answer, if any.
     failing: Option<SimTime>,
+    /// The time from which all the lookups that have failed would succeed, if that is known.
+    regained: Option<SimTime>,
     /// The recent periods that have been counted. They are disjoint and in order.
     counted: Vec<Range<SimTime>>,
 }
@@ -81,7 +84,9 @@ impl Losses {
         let slow = lookup.duration() > NOTICEABLE;
         match lookup.answer {
             LookupResult::Failed => {
-                let since = self.client_mut(lookup.client).failing.get_or_insert(lookup.started);
+                let client = self.client_mut(lookup.client);
+                client.regained = None;
+                let since = client.failing.get_or_insert(lookup.started);
                 *since = lookup.started.min(*since);
             }
             LookupResult::Right | LookupResult::Stale | LookupResult::Wrong => {
@@ -98,9 +103,18 @@ impl Losses {
 
     /// Records that a client has shut down or crashed, which ends its unresolved time.
     pub fn client_down(&mut self, client: u32, now: SimTime) {
-        if let Some(since) = self.clients.get_mut(client as usize).and_then(|c| c.failing.take()) {
-            self.count(client, since, now);
+        let Some(state) = self.clients.get_mut(client as usize) else { return };
+        let until = state.regained.unwrap_or(now);
+        if let Some(since) = state.failing.take() {
+            self.count(client, since, until);
         }
+    }
+
+    /// Records that all the lookups of a client that have failed would succeed from `at` on.
+    pub fn regain(&mut self, client: u32, at: SimTime) {
+        let client = self.client_mut(client);
+        let counted_until = client.counted.last().map_or(SimTime::ZERO, |last| last.end);
+        client.regained = client.failing.map(|since| at.max(since).max(counted_until));
     }
 
     fn count(&mut self, client: u32, since: SimTime, until: SimTime) {
@@ -116,12 +130,12 @@ impl Losses {
     /// Returns the metrics for unresolved time and stale answers. Ongoing failures are counted up
     /// to `end`. `stale` is the number of answers that led to no running holder.
     pub fn metrics(&self, end: SimTime, stale: u64) -> [Metric; 2] {
-        let open = self
-            .clients
-            .iter()
-            .filter_map(|client| Some(client.uncounted(&(client.failing?..end))));
+        let open = self.clients.iter().filter_map(|client| {
+            Some(client.uncounted(&(client.failing?..client.regained.unwrap_or(end))))
+        });
         let unresolved = open.fold(self.unresolved, |sum, more| sum + more);
-        let is_open = self.clients.iter().any(|client| client.failing.is_some());
+        let is_open =
+            self.clients.iter().any(|client| client.failing.is_some() && client.regained.is_none());
         [UNRESOLVED_TIME.time(&[], unresolved, is_open), STALE_ANSWERS.count(&[], stale as f64)]
     }
 }

@@ -62,7 +62,7 @@ pub struct Recovery {
     pub period: Period,
     /// The earliest time since which something that counts had been missing.
     pub missing_since: SimTime,
-    /// What had not come when the period was cut short, as a clause.
+    /// A clause that names the thing still missing when the period was cut short.
     pub unfulfilled: Option<String>,
     /// Whether most of the period passed while a stopped server booted.
     pub is_mostly_boot: bool,

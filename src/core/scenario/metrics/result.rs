@@ -162,7 +162,7 @@ pub struct Measurements {
     pub recoveries: Vec<super::Recovery>,
     /// The periods in which servers disputed a name, the longest first.
     pub disputes: Vec<super::Dispute>,
-    /// What never came, as a clause, by the name of the metric that is therefore a lower bound.
+    /// A clause that names the missing record or server, for each metric that is therefore a lower bound.
     pub unfulfilled: SortedMap<String, String>,
     /// The failover behind the worst value of `failover.time`.
     pub longest_failover: Option<Period>,

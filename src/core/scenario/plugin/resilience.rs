@@ -36,8 +36,10 @@ pub struct Resilience {
     pub clients_fail_late: bool,
     /// The longest time for which caches keep the address of a service.
     pub cache_time: SimDuration,
-    /// What expires unless it is renewed. A failure that disturbs the renewal is followed until then.
+    /// The lifetime of the plugin's records or leases. A failure that impedes renewal is followed that long.
     pub lifetime: Option<Lifetime>,
+    /// Returns whether a running host reaches none of the servers with which it registers its names.
+    pub cannot_register: Option<HostTest>,
     /// Returns the edits that thin out this plugin's workloads for a run that goes on for the given time
     /// after a failure. The workloads must still show what is lost for good.
     pub sparse_workloads: Option<fn(&Plan, SimDuration) -> Vec<Edit>>,
@@ -79,6 +81,9 @@ pub struct Resilience {
     /// Of several causes of one outage, the one that is listed first is its reason.
     pub reasons: &'static [(&'static str, &'static str)],
 }
+
+/// A test of the state of a host at some time.
+pub type HostTest = fn(HostId, &World, SimTime) -> bool;
 
 /// Records, leases or cache entries that outlast a failure, and then expire.
 #[derive(Clone)]

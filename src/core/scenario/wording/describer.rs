@@ -26,7 +26,7 @@ impl Describer<'_> {
         }
         let is_client = |host: &HostId| plan.group_of(*host).are_clients;
         let clients = || plan.host_refs().filter(is_client).take(hosts.len() + 1).count();
-        // The nodes of a cluster may be the only clients of WINS, but nobody calls them that.
+        // The nodes of a cluster may be the only clients of WINS, but are known as nodes.
         let are_nodes = || hosts.iter().all(|&host| plan.failover_set_of(host).is_some());
         if hosts.len() > 1
             && hosts.iter().all(is_client)

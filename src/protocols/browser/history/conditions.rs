@@ -205,7 +205,7 @@ impl ElectorateTest {
         )
         .with_offenders(move |view| for_offenders.offenders(view))
         .with_departures(move |view| {
-            // Whoever waits for the loss of a master is served by its shutdown.
+            // A shutdown does fulfill the condition that there is no master.
             let awaits_something = requirement != Requirement::MasterCount(0);
             last_emptied(view, |state| awaits_something && filter.matches(&state.electorate))
         })

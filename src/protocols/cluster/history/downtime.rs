@@ -7,7 +7,7 @@ use crate::host::access::{Client, ClientSet};
 use crate::host::site::ClusterSite;
 use crate::machines::wire::GroupId;
 use std::cmp::Reverse;
-use winstorm_base::{SimDuration, SimTime, SortedMap, earliest, sort_by_key};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, earliest, sort_by_key};
 use winstorm_scenario::metrics::ClientDowntime;
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::{ConnectsTo, Plan, View};
@@ -133,31 +133,52 @@ impl Downtime<'_> {
         SimDuration(outages.map(|outage| outage.length(self.now).nanos()).sum())
     }
 
-    /// Returns the outages in which clients waited for another node, whether or not one took over.
+    /// Returns the outages in which clients waited for another node, whether or not one took over. Of one
+    /// in which none did, only the parts count in which no client was served: otherwise a client that is out
+    /// waits for its own network.
     pub(crate) fn failovers(&self, site: &ClusterSite, view: &View<'_>) -> Vec<Outage> {
         let mut failovers = Vec::new();
         for experience in &self.experiences {
             let history = experience.history;
             for outage in experience.counted() {
                 let Some(before) = outage.served_before else { continue };
-                let last_moment = SimTime(outage.end().0.saturating_sub(1)).max(outage.from);
-                let is_served =
-                    |other: &Experience<'_>| other.history.state_at(last_moment).server().is_some();
-                // While other clients are served, one that is out waits for its own network, not for a node.
-                let is_awaited =
-                    site.spec().hosts.len() > 1 && !self.experiences.iter().any(is_served);
-                let mut changes = history.changes_within(outage.from, last_moment).iter();
+                if outage.has_moved() {
+                    failovers.push(*outage);
+                    continue;
+                }
+                let mut changes = history.changes_within(outage.from, outage.last_moment()).iter();
                 let needs_another_node = outage.cause.is_node_failure()
                     || changes.any(|change| change.state.owner() != Some(before));
                 let is_wanted = outage.until.is_some()
                     || outage.cause.is_node_failure()
                     || history.is_wanted(site, view.world);
-                if outage.has_moved() || is_awaited && needs_another_node && is_wanted {
-                    failovers.push(*outage);
+                if site.spec().hosts.len() > 1 && needs_another_node && is_wanted {
+                    failovers.extend(self.unserved_parts(outage));
                 }
             }
         }
         outermost(failovers)
+    }
+
+    /// Returns the parts of `outage` in which the group served no client.
+    fn unserved_parts(&self, outage: &Outage) -> Vec<Outage> {
+        let mut times = SortedSet::from([outage.from]);
+        for Experience { history, .. } in &self.experiences {
+            let changes = history.changes_within(outage.from, outage.last_moment());
+            times.extend(changes.iter().map(|change| change.at));
+        }
+        let mut parts = Vec::new();
+        let mut since = None;
+        for at in times {
+            let is_served = |own: &Experience<'_>| own.history.state_at(at).server().is_some();
+            if !self.experiences.iter().any(is_served) {
+                since.get_or_insert(at);
+            } else if let Some(from) = since.take() {
+                parts.push(Outage { from, until: Some(at), ..*outage });
+            }
+        }
+        parts.extend(since.map(|from| Outage { from, ..*outage }));
+        parts
     }
 
     /// Returns the longest outage of each client within `interval`. See

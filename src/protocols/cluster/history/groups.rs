@@ -161,6 +161,11 @@ impl Outage {
         self.until.unwrap_or(SimTime::MAX)
     }
 
+    /// Returns the last instant of the outage, or its start if it has no length.
+    pub(super) fn last_moment(&self) -> SimTime {
+        self.end().saturating_sub(SimDuration(1)).max(self.from)
+    }
+
     /// Returns `true` if the outage has ended on another node than the one that served before it.
     pub(crate) fn has_moved(&self) -> bool {
         self.served_after.is_some() && self.served_after != self.served_before

@@ -5,6 +5,7 @@ use super::catalogue::{
     ARBITRATE, BROKEN, DETECT, DOWNTIME, DOWNTIME_SHARE, GROUP_DOWNTIME, LOST_CHANGES,
     OF_GROUP_DOWNTIME, ONLINE, QUIRK, RECOVERY_POINT, TOTAL_DOWNTIME, VIOLATIONS,
 };
+use super::groups::OutageCause;
 use super::invariants::violations_in;
 use super::recorder::ClusterHistory;
 use super::{Downtime, GroupHistory, ObservedCluster, Outage};
@@ -15,7 +16,7 @@ use crate::keys::describe::{display_name, lane_name};
 use crate::keys::facts::checkpointed_keys;
 use crate::keys::plan::{CLUSTER_GROUP_NAME, ClusterPlan, ClusterPlanExt, ClusterRef, group_key};
 use crate::machines::profile::{ClusterProfile, ClusterVersion};
-use crate::machines::wire::GroupId;
+use crate::machines::wire::{GroupId, ResourceId};
 use std::cmp::Reverse;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap};
@@ -306,17 +307,29 @@ impl Measurement<'_> {
         let mut losses = Vec::new();
         for loss in &self.observed.keys.losses {
             let (first, last) = loss.changed;
-            let is_by_step =
+            let is_edit =
                 first == last && self.view.plan.steps.iter().any(|step| step.is_at(first));
-            let is_stray_edit = is_by_step && !loss.was_watched;
+            let is_undone_edit = is_edit && self.is_planned_restart(loss.resource, loss.at);
             losses.push(LostChanges {
                 at: loss.at,
                 made: first..=last,
                 count: loss.count,
-                is_stray_edit,
+                is_undone_edit,
             });
         }
         out.harm.push(HarmLog::of_lost_changes(LOST_CHANGES.named(&[self.name]), losses));
+    }
+
+    /// Returns whether the group of `resource` was out at `at` because it had been moved or taken offline.
+    fn is_planned_restart(&self, resource: ResourceId, at: SimTime) -> bool {
+        let id = self.plan.resource(resource).group;
+        let group = self.observed.groups.iter().find(|group| group.id == id);
+        let outage = group.and_then(|group| group.outages.iter().rfind(|outage| outage.from <= at));
+        outage.is_some_and(|outage| {
+            at <= outage.end()
+                && matches!(outage.cause, OutageCause::ResourceOffline(_) | OutageCause::HandedOver)
+                && self.view.plan.steps.iter().any(|step| step.is_at(outage.from))
+        })
     }
 
     fn failovers(&self, group: &GroupHistory, out: &mut Readings) {

@@ -70,8 +70,8 @@ pub(crate) struct Wait {
 pub(crate) struct Answer {
     pub since: SimTime,
     pub addresses: Vec<Ipv4Addr>,
-    /// Whether a lookup gave these addresses while the server was running at another one.
-    is_outdated: bool,
+    /// The first time at which a lookup gave these addresses while the server was running at another one.
+    outdated_at: Option<SimTime>,
 }
 
 pub(crate) fn history(plan: &Arc<Plan>, _: Detail) -> Option<Box<dyn History>> {
@@ -95,7 +95,7 @@ pub(crate) fn unanswered(index: usize, host: HostId, now: SimTime, view: &View<'
         if wait.host == host && !is_merely_slow {
             // No network would help a program that has been given an outdated address.
             let mut lookups = wait.answers.iter().filter(|answer| !answer.addresses.is_empty());
-            let misled = lookups.find(|answer| answer.is_outdated).map(|answer| answer.since);
+            let misled = lookups.find_map(|answer| answer.outdated_at);
             periods.push((start, misled.or((!wait.is_open || end < now).then_some(end))));
         }
     }
@@ -253,7 +253,7 @@ impl Wait {
                 Some(address) => !answer.addresses.contains(&address),
                 None => answer.addresses.is_empty(),
             };
-            if is_useless || answer.is_outdated {
+            if is_useless || answer.outdated_at.is_some() {
                 let until = self.answers.get(index + 1).map_or(self.period.end, |next| next.since);
                 periods.push(answer.since..until);
             }
@@ -276,9 +276,12 @@ impl Wait {
 
     fn set_addresses(&mut self, since: SimTime, addresses: &[Ipv4Addr], server: Option<Ipv4Addr>) {
         let is_outdated = server.is_some_and(|server| !addresses.contains(&server));
+        let outdated_at = is_outdated.then_some(since);
         match self.answers.last_mut() {
-            Some(last) if last.addresses == addresses => last.is_outdated |= is_outdated,
-            _ => self.answers.push(Answer { since, addresses: addresses.to_vec(), is_outdated }),
+            Some(last) if last.addresses == addresses => {
+                last.outdated_at = last.outdated_at.or(outdated_at)
+            }
+            _ => self.answers.push(Answer { since, addresses: addresses.to_vec(), outdated_at }),
         }
     }
 }

@@ -631,7 +631,7 @@ impl Service for NetbiosNameService {
         true
     }
 
-    fn on_host_down(&mut self, _how: StopKind, cx: &mut HostContext<'_>) {
+    fn on_host_down(&mut self, how: StopKind, cx: &mut HostContext<'_>) {
         match cx.host_state() {
             HostState::Off => self.carried = None,
             _ => self.save_netbt(),
@@ -648,6 +648,9 @@ impl Service for NetbiosNameService {
         if let Some(part) = &mut self.wins {
             part.place = None;
             part.failure = None;
+            if how == StopKind::Wipe {
+                part.on_wipe();
+            }
         }
         for extra in std::mem::take(&mut self.extra_addresses) {
             extra.discard(cx);

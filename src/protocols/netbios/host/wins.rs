@@ -88,6 +88,13 @@ pub(super) struct WinsPart {
 }
 
 impl WinsPart {
+    /// Empties the model of the database after its local disk has been wiped, so that no image has it.
+    pub(super) fn on_wipe(&mut self) {
+        if let SimulatedStore::Table(store) = &mut self.store {
+            **store = Default::default();
+        }
+    }
+
     pub(crate) fn new(install: WinsInstall, host_path: &str) -> Box<WinsPart> {
         Box::new(WinsPart {
             path: format!("{host_path}/wins"),

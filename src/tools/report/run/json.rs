@@ -43,7 +43,7 @@ struct RunSummary<'a> {
     metrics: OrderedObject<&'a Metric>,
     #[serde(skip_serializing_if = "Option::is_none")]
     metric_caveats: Option<OrderedObject<String>>,
-    /// What never came, by the name of the metric that is therefore a lower bound.
+    /// The missing record or server, for each metric that is therefore a lower bound.
     #[serde(skip_serializing_if = "Option::is_none")]
     unfulfilled: Option<OrderedObject<String>>,
     #[serde(skip_serializing_if = "<[Dispute]>::is_empty")]

@@ -78,7 +78,7 @@ pub(crate) fn lost_edits(result: &RunResult, at: f64) -> Vec<String> {
             };
             if made_at == *loss.made.end()
                 && made_at.as_secs_f64() == at
-                && (loss.is_stray_edit || !result.account.incidents.iter().any(is_charged))
+                && (loss.is_undone_edit || !result.account.incidents.iter().any(is_charged))
             {
                 count += loss.count;
             }

@@ -432,9 +432,13 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
     }
     if of_kind(ColumnKind::Lookups).next().is_some() {
         let limits = "A lookup succeeds even if the host that it finds is out of reach, and a name that no \
-                      host asks for is not missed. A failure that disturbs a renewal is followed until \
-                      records, leases and caches have expired.";
-        sentences.push(limits.into());
+                      host asks for is not missed.";
+        let expiry = if table.follows_expiry {
+            "A failure that disturbs a renewal is followed until records, leases and caches have expired."
+        } else {
+            "This table did not wait for records or leases to expire, so it may omit a loss."
+        };
+        sentences.push(format!("{limits} {expiry}"));
     }
     if of_kind(ColumnKind::NewConnections).next().is_some() {
         let new = "\"new\" is the longest unusual wait of a program that connects, with empty caches, once \

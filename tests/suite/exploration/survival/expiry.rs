@@ -15,7 +15,7 @@ host.wins = { on = "room", wins.renewal_interval = "2h" }
 host.node-1 = { on = "room", profile = "w2k", nbt.servers = ["wins"] }
 host.node-2 = { on = "room", profile = "w2k" }
 host.pc = { on = "office", profile = "w2k", nbt.servers = ["wins"] }
-workload.desk.connections = { hosts = "pc", to = "FILES", client = "windows-smb", from = "5min" }
+workload.shares.connections = { hosts = "pc", to = "FILES", client = "windows-smb", from = "5min" }
 [cluster.mars]
 nodes = ["node-1", "node-2"]
 networks.room = "all"
@@ -77,7 +77,7 @@ fn a_row_says_when_the_lease_ends() {
 fn a_name_that_the_new_owner_does_not_refresh_is_lost() {
     let table = Table::of(&with_scenario(FORGETFUL_NODE), "case.toml --weigh none");
     assert_eq!(table.verdict("node-1"), "new-connections-fail");
-    assert_contains(&losses(&table, "node-1"), &["`desk` cannot connect, first seen"]);
+    assert_contains(&losses(&table, "node-1"), &["`shares` cannot connect, first seen"]);
     assert_eq!(table.verdict("node-2"), "survives");
 }
 

@@ -46,7 +46,7 @@ pub(super) struct Erasure {
 enum Identity {
     /// The addresses tell a version from one that a restored server has used again, and from a join.
     Record { owner: Ipv4Addr, version: u64, addresses: Answer },
-    /// The unit's member in an active list, whoever owns the list.
+    /// The unit's member in an active list of any owner.
     Member { owner: Ipv4Addr },
 }
 
@@ -69,7 +69,7 @@ enum Fate {
     Ended(Vec<Identity>),
 }
 
-/// What is known about one server.
+/// The state of one server.
 #[derive(Clone, Default)]
 struct Holder {
     record: Option<NameRecord>,
@@ -176,9 +176,9 @@ fn steps<'a>(
     steps.sort_by_key(|&(at, ..)| at);
     // The run may end before the server starts again, so its records are taken from its past.
     for &Erasure { server, at, image } in erasures {
-        let Some(&stop) = log.servers[server].stops.iter().rfind(|&&stop| stop <= at) else {
+        if log.servers[server].first_start() > at {
             continue;
-        };
+        }
         let mut record = None;
         for (_, _, step) in steps.iter().filter(|step| step.0 <= image && step.1 == server) {
             match *step {
@@ -187,7 +187,6 @@ fn steps<'a>(
                 Step::Logged(_) | Step::FirstStart => {}
             }
         }
-        steps.push((stop, server, Step::Loss(record)));
         steps.push((at, server, Step::KnownLoss(record)));
         steps.sort_by_key(|&(at, ..)| at);
     }
@@ -239,7 +238,14 @@ impl Replay<'_> {
         match *step {
             Step::Logged(Event::Stored { record, cause, has_new_version }) => {
                 let old = std::mem::replace(&mut holder.record, record.clone());
-                holder.sent.extend(old.iter().flat_map(|old| unit.identities(old)));
+                for identity in old.iter().flat_map(|old| unit.identities(old)) {
+                    if record.as_ref().is_some_and(NameRecord::is_active) {
+                        holder.sent.insert(identity);
+                    } else if old.as_ref().is_some_and(NameRecord::is_active) {
+                        // A record that ends is lost, and not given up for another.
+                        holder.sent.remove(&identity);
+                    }
+                }
                 let (old, new) = (old.as_ref(), record.as_ref());
                 match unit {
                     Unit::Whole => self.change_name(server, old, new, cause, *has_new_version),
@@ -306,6 +312,13 @@ impl Replay<'_> {
             return;
         };
         if new.owner.0 != address || new.kind == NameKind::InternetGroup {
+            // A normal group stays released when the tombstone of another server replaces its record.
+            if let Some(earlier) = earlier
+                && own_old.is_some_and(|old| old.kind == NameKind::Group && !old.is_active())
+                && self.registrations[earlier].owner == server
+            {
+                self.registrations[earlier].fate = Fate::Released;
+            }
             return;
         }
         let identity = identity_of(new);
@@ -318,7 +331,10 @@ impl Replay<'_> {
             let Some(earlier) = earlier.filter(|_| has_new_version) else { return };
             let registration = &mut self.registrations[earlier];
             if new.state == RecordState::Tombstone && new.kind != NameKind::Group {
-                registration.fate = Fate::Ended(vec![identity]);
+                // Only the first tombstone is the right record.
+                if !matches!(registration.fate, Fate::Ended(_)) {
+                    registration.fate = Fate::Ended(vec![identity]);
+                }
             } else {
                 // The tombstone of a normal group still answers, and released records can be renumbered.
                 registration.identities.push(identity);
@@ -341,7 +357,16 @@ impl Replay<'_> {
             let is_renumbering = keeps_answer && !is_none_right;
             match earlier {
                 Some(earlier) if is_renumbering => {
-                    self.registrations[earlier].identities.push(identity)
+                    // A restored owner may renumber an older registration of the same addresses.
+                    let is_alike = |own: &Registration| {
+                        own.owner == server && own.answer == answer && own.fate == Fate::Stands
+                    };
+                    let latest = self
+                        .registrations
+                        .iter()
+                        .rposition(is_alike)
+                        .filter(|&latest| latest > earlier);
+                    self.registrations[latest.unwrap_or(earlier)].identities.push(identity);
                 }
                 _ if is_renumbering => {}
                 _ => self.register(server, answer, identity),

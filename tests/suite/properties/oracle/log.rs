@@ -25,7 +25,7 @@ use winstorm_wire::{NetbiosName, ScopeId};
 
 pub(super) type Key = (NetbiosName, ScopeId);
 
-/// What the servers held and received. A server is identified by its index in `servers`.
+/// The records that the servers held and received. A server is identified by its index in `servers`.
 #[derive(Default)]
 pub(crate) struct Log {
     pub(super) servers: Vec<Server>,
@@ -41,8 +41,6 @@ pub(super) struct Server {
     /// The periods in which the server was stopped or paused. The first ends with its first start, and one
     /// that is still open at [`SimTime::MAX`].
     pub pauses: Vec<(SimTime, SimTime)>,
-    /// The times at which the server stopped.
-    pub stops: Vec<SimTime>,
 }
 
 #[derive(Clone, Debug)]
@@ -115,7 +113,6 @@ pub(super) fn record(
             name: plan.server_name(host),
             address: plan.server_address(host),
             pauses: vec![(SimTime::ZERO, SimTime::MAX)],
-            stops: Vec::new(),
         });
         recorder.states.push(State::default());
     }
@@ -142,13 +139,13 @@ struct Recorder {
     streams: Streams,
 }
 
-/// What the recorder remembers about one server.
+/// The recorder's state for one server.
 #[derive(Default)]
 struct State {
     table: BTreeMap<Key, NameRecord>,
     /// The time since which the server has been stopped, if it has run before.
     stopped_at: Option<SimTime>,
-    /// What the server has reported in the current kernel event.
+    /// The server's reports in the current kernel event.
     events: Vec<WinsProtocolEvent>,
     /// The owners whose records the server never pulls.
     banned: Vec<Ipv4Addr>,
@@ -281,7 +278,6 @@ impl Recorder {
             }
         }
         if events.contains(&WinsProtocolEvent::Down) {
-            self.log.servers[server].stops.push(run.now);
             let table = std::mem::take(&mut state.table);
             *state = State { table, stopped_at: Some(run.now), ..State::default() };
             for observation in &seen {
@@ -445,7 +441,10 @@ fn cause_of(
         return request(false);
     }
     if accepted(RequestKind::Refresh) {
-        return request(true);
+        // After a pause, a record can expire and be refreshed in one event, which registers it anew.
+        let has_expired = seen.iter().any(is_scavenging)
+            && old.zip(new).is_some_and(|(old, new)| old.version != new.version);
+        return request(!has_expired);
     }
     let mut is_maintenance = is_edit;
     for observation in seen {
@@ -453,9 +452,7 @@ fn cause_of(
             Observation::Releasing { name: released, from } if released == name => {
                 return Cause::Release(from);
             }
-            Observation::RangeScavenged { .. } | Observation::Scavenged { .. } => {
-                is_maintenance = true;
-            }
+            _ if is_scavenging(observation) => is_maintenance = true,
             Observation::VersionAssigned { name: mapped, .. } if mapped == name => {
                 is_maintenance |= new.is_some_and(NameRecord::is_static);
             }
@@ -463,6 +460,10 @@ fn cause_of(
         }
     }
     if is_maintenance { Cause::Maintenance } else { Cause::Replication }
+}
+
+fn is_scavenging(observation: &Observation) -> bool {
+    matches!(observation, Observation::RangeScavenged { .. } | Observation::Scavenged { .. })
 }
 
 fn without_stamps(mut record: NameRecord) -> NameRecord {

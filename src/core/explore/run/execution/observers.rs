@@ -387,6 +387,9 @@ impl HistorySink for ObserverSink<'_> {
 
     fn name_regained(&mut self, client: HostId, name: NetbiosName, since: SimTime) {
         self.lookups.episodes.regain(client, name, since);
+        if let Some(at) = self.lookups.episodes.all_regained_at(client) {
+            self.lookups.losses.regain(client.0, at);
+        }
     }
 
     fn detected(&mut self, is_gone: &dyn Fn(HostId) -> bool) {

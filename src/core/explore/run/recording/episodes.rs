@@ -82,6 +82,16 @@ impl Episodes {
         episode.repair = Repair::Regained(since.max(episode.last.ended));
     }
 
+    /// Returns the time from which `client` has lacked no name, if it has regained all that it lacked.
+    pub(crate) fn all_regained_at(&self, client: HostId) -> Option<SimTime> {
+        let mut latest = None;
+        for episode in self.current.get(client.index())?.values() {
+            let Repair::Regained(at) = episode.repair else { return None };
+            latest = latest.max(Some(at));
+        }
+        latest
+    }
+
     /// Returns the periods of the episodes that no lookup has ended.
     pub(crate) fn remaining_losses(&self, hosts: &HostHistory) -> Vec<LostName> {
         let mut losses = Vec::new();

@@ -52,6 +52,9 @@ pub struct SurvivalTable {
     /// The paths of the scenario's ranges whose ends were not tried, because chance was not weighed.
     #[serde(default)]
     pub untried_ranges: Vec<String>,
+    /// Whether failures were followed until records and leases had expired. They were not in 0.3.0.
+    #[serde(default)]
+    pub follows_expiry: bool,
     /// The remedies with a net gain, the best first.
     pub advice: Vec<Advice>,
     /// The other remedies that were tried.

@@ -432,6 +432,7 @@ impl Bench {
                 self.try_procedure(case, &mut trial, procedure, since, &settled, runner)?;
             }
         }
+        seen.unseen.enter(&mut trial.outcome, &self.setting);
         if seen.has_any_split {
             trial.outcome.verdict = trial.outcome.verdict.max(Survival::SplitBrain);
         }

@@ -10,11 +10,12 @@ use crate::studies::servers::workstation_names;
 use std::cmp::Reverse;
 use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, grouped, pluralize};
-use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
 use winstorm_language::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::lookups::{Harm, NOTICEABLE};
 use winstorm_scenario::metrics::{HarmKind, HarmLog, RunResult};
-use winstorm_scenario::{Edit, Plan, describe_hosts};
+use winstorm_scenario::{Edit, NamesWanted, Plan, describe_hosts};
+use winstorm_sim::{HostId, World};
 
 /// A failure is said to slow lookups only if it slows over this many times as many as it speeds up.
 const LUCK_FACTOR: usize = 3;
@@ -28,6 +29,8 @@ pub(super) struct Reference {
     plan: Arc<Plan>,
     result: RunResult,
     workstations: SortedSet<String>,
+    /// The other computer names that workloads look up, each with the hosts that have it and are running.
+    owners: SortedMap<String, Vec<HostId>>,
 }
 
 /// Returns the options of a run that records every lookup, if that `is_wanted`.
@@ -41,8 +44,35 @@ impl Reference {
         end: SimTime,
         runner: &TrialRunner<'_>,
     ) -> Result<Reference, TrialError> {
-        let result = runner.run("", plan, RunOptions { until: Some(end), ..with_lookups(true) })?;
-        Ok(Reference { plan: plan.clone(), result, workstations: workstation_names(plan) })
+        let workstations = workstation_names(plan);
+        let facts = plan.workloads.iter().flat_map(|entry| entry.workload.facts.of());
+        let names = facts.flat_map(|NamesWanted(names)| names);
+        let wanted = SortedSet::from_iter(names.map(|name| name.text_in(plan.code_page)));
+        let mut owners: SortedMap<String, Vec<HostId>> = SortedMap::new();
+        let mut at_end = |world: &World| {
+            for host in plan.host_refs().filter(|&host| world.host(host).is_running()) {
+                let name = &plan.hosts[host.index()].computer;
+                if wanted.contains(name) && !workstations.contains(name) {
+                    owners.entry(name.clone()).or_default().push(host);
+                }
+            }
+        };
+        let options =
+            RunOptions { until: Some(end), at_end: Some(&mut at_end), ..with_lookups(true) };
+        let result = runner.run("", plan, options)?;
+        Ok(Reference { plan: plan.clone(), result, workstations, owners })
+    }
+
+    /// Returns the wanted names that have no running owner in `world`. They are lost whether or not a lookup
+    /// happens to ask for them in time.
+    pub(super) fn orphaned_names(&self, world: &World) -> Vec<String> {
+        let mut names = Vec::new();
+        for (name, hosts) in &self.owners {
+            if hosts.iter().all(|&host| !world.host(host).is_running()) {
+                names.push(name.clone());
+            }
+        }
+        names
     }
 
     /// Returns the columns for what can be measured after the time `since`, and warns of the rest.

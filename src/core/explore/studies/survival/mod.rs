@@ -5,7 +5,7 @@
 //! | remove the scenario's own events, and find what there is to judge | [`start`], [`setting`] |
 //! | list the failures | [`failures`] |
 //! | run a case until it settles, and read its outcome | [`bench`], [`observation`], [`harm`], [`leases`], [`replication`] |
-//! | follow it until records and leases have expired | [`expiry`] |
+//! | follow it until records and leases have expired, and add what no lookup has met | [`expiry`], [`unseen`] |
 //! | repeat it with other owners, luck and guesses | [`judge`], [`ranges`] |
 //! | do so for pairs, and fold like cases into rows | [`pairs`], [`rows`] |
 //! | estimate the minutes of outage a year, and order the pairs by them | [`estimate`], [`exposure`], [`risks`] |
@@ -31,6 +31,7 @@ mod rows;
 mod setting;
 mod singles;
 mod start;
+mod unseen;
 
 pub use estimate::{Downtime, predict_outages};
 pub use judge::FinishedCase;
@@ -209,6 +210,7 @@ impl SurvivalStudy {
         }
         let mut table = SurvivalTable {
             untried_ranges,
+            follows_expiry: true,
             title: original.title.clone(),
             subject: setting.services.first().map(|first| {
                 let is_alone = setting.services.iter().all(|other| other.cluster == first.cluster);

@@ -3,6 +3,7 @@
 use super::bench::{Bench, Wait};
 use super::expiry::Impediments;
 use super::setting::{JudgedKind, Setting, invariant_violations, same_clients, same_service};
+use super::unseen::Unseen;
 use crate::run::RunOptions;
 use crate::run::results::investigation::Investigation;
 use crate::run::results::lookups::HarmedLookups;
@@ -52,6 +53,8 @@ pub(super) struct Observation {
     pub servers: Vec<ReplicatingServer>,
     /// Empty except with [`Wait::Everything`].
     pub impediments: Impediments,
+    /// Empty except with [`Wait::Everything`].
+    pub unseen: Unseen,
     /// Whether any service, judged or not, has run on two nodes at once.
     pub has_any_split: bool,
     /// The added failures of lookups that no later lookup has ended.
@@ -113,9 +116,11 @@ pub(super) fn observe(
     let mut memory = Memory::default();
     let mut servers = Vec::new();
     let mut impediments = Impediments::default();
+    let mut unseen = Unseen::default();
     let mut at_end = |world: &World| {
         if wait == Wait::Everything {
             impediments = Impediments::find(&setting.lifetimes, world, ended);
+            unseen = Unseen::find(plan, setting, reference, world, ended);
         }
         servers.extend(setting.replication.into_iter().flat_map(|find| find(plan, world, ended)));
         for remember in setting.memories.iter().filter(|_| wait == Wait::Clients) {
@@ -204,6 +209,7 @@ pub(super) fn observe(
         memory,
         servers,
         impediments,
+        unseen,
         has_any_split: has_split(&result),
         lost_names,
         events: result.events,

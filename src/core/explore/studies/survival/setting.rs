@@ -13,10 +13,11 @@ use crate::studies::results::survival::{Column, ColumnKind};
 use crate::studies::runner::{TrialError, TrialRunner};
 use std::sync::Arc;
 use winstorm_base::figures::duration;
-use winstorm_base::{SimDuration, SimTime, unique_in_order};
+use winstorm_base::{SimDuration, SimTime, SortedSet, unique_in_order};
 use winstorm_scenario::metrics::{ClientKind, ClusteredService, RunResult, Violation};
 use winstorm_scenario::{
-    FindRecoveries, FindReplication, Lifetime, Plan, Remember, Resilience, UnavailableService,
+    FindRecoveries, FindReplication, HostTest, Lifetime, Plan, Remember, Resilience,
+    UnavailableService,
 };
 
 /// The least time for which lookups are watched after a failure. It outlasts the usual caches.
@@ -68,6 +69,10 @@ pub(super) struct Setting {
     /// The time after `fails_at` that the first replication may still need, if it is too slow to wait for.
     pub replication_left: SimDuration,
     pub ranges: Vec<StatedRange>,
+    /// The names of the hosts that stay on, although a workload of the scenario switches them off.
+    pub kept_on: SortedSet<String>,
+    /// See [`Resilience::cannot_register`].
+    pub cannot_register: Vec<HostTest>,
     pub recoveries: Vec<FindRecoveries>,
     pub memories: Vec<Remember>,
     /// `None` unless there is a column of replication.
@@ -181,6 +186,8 @@ impl Setting {
             lifetimes: lifetimes(&plugins),
             replication_left: replication_time.saturating_sub(WAIT_MAX),
             ranges,
+            kept_on: remarks.kept_on.clone(),
+            cannot_register: plugins.iter().filter_map(|plugin| plugin.cannot_register).collect(),
             replication,
             recoveries: plugins.iter().filter_map(|plugin| plugin.recoveries).collect(),
             memories: plugins.iter().filter_map(|plugin| plugin.memory).collect(),

@@ -2,8 +2,8 @@
 
 use crate::studies::ALL_INVARIANTS;
 use crate::studies::scenario_text::flattened;
-use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimDuration, SortedSet};
 use winstorm_language::document::{quoted, quoted_list, write_value};
 use winstorm_language::tables::{HostKeys, ScenarioKeys};
 use winstorm_scenario::observation::serving::is_server;
@@ -22,9 +22,11 @@ const FIRST_BOOTS: &str = "first-boots";
 /// The mean time between two of those boots, at which no server is overloaded.
 const BOOT_INTERVAL: SimDuration = SimDuration::from_millis(100);
 
-/// The sentences that accompany a table; see its fields of the same names.
+/// The findings about a scenario that accompany its table; see the table's fields of the same names.
 #[derive(Clone, Default)]
 pub(super) struct Remarks {
+    /// See [`Setting::kept_on`](super::setting::Setting::kept_on).
+    pub kept_on: SortedSet<String>,
     pub already_out: Vec<String>,
     pub warnings: Vec<String>,
     pub notes: Vec<String>,
@@ -109,6 +111,10 @@ fn with_hosts_kept_on(
         "The hosts of {} stay on, because a host that is off shows no harm.",
         abbreviate_list(&left_out)
     ));
+
+    for entry in plan.workloads.iter().filter(|entry| left_out.contains(&&*entry.name)) {
+        remarks.kept_on.extend(entry.workload.hosts.iter().map(|&host| plan.name_of(host).into()));
+    }
 
     // In this form no workload is a template, so that each can be removed by its name.
     let workloads = plan.source.get(ScenarioKeys::WORKLOAD);

@@ -203,7 +203,7 @@ pub(super) fn all(result: &RunResult) -> Vec<Incident> {
     let cuts = cuts(result);
     let mut all =
         Vec::from_iter(result.measured.harm.iter().flat_map(|log| of_log(result, log, &cuts)));
-    all.extend(result.measured.harm.iter().flat_map(stray_edits));
+    all.extend(result.measured.harm.iter().flat_map(undone_edits));
     for recovery in &result.measured.recoveries {
         let amount = Amount::Time(result.length_of(&recovery.period));
         all.extend(of_figure(&recovery.metric.name, recovery.period, amount));
@@ -313,9 +313,9 @@ fn of_log(result: &RunResult, log: &HarmLog, cuts: &SortedSet<SimTime>) -> Vec<I
     all
 }
 
-/// Returns the incidents of the stray edits in `log`. Their blame is known without a rerun.
-fn stray_edits(log: &HarmLog) -> impl Iterator<Item = Incident> {
-    log.lost_changes.iter().filter(|loss| loss.is_stray_edit).map(|loss| {
+/// Returns the incidents of the undone edits in `log`. Their blame is known without a rerun.
+fn undone_edits(log: &HarmLog) -> impl Iterator<Item = Incident> {
+    log.lost_changes.iter().filter(|loss| loss.is_undone_edit).map(|loss| {
         let period = (loss.at, Some(loss.at + SimDuration(1)));
         Incident {
             metric: log.metric.clone(),

@@ -24,8 +24,6 @@ pub(crate) struct Write {
     /// The checkpoints of the key whose resources were on `node`. The next owner of such a resource
     /// should continue from this write.
     pub owned: Vec<CheckpointId>,
-    /// Whether `node` was watching the key, and so would save the change.
-    pub is_watched: bool,
 }
 
 /// A change to one part of a key.
@@ -84,8 +82,6 @@ pub(crate) struct LostChanges {
     pub count: u64,
     pub first: SimTime,
     pub last: SimTime,
-    /// Whether the node was watching the key at any of the changes.
-    pub was_watched: bool,
     /// The content after the last of the changes.
     pub content: PartContent,
 }
@@ -193,7 +189,6 @@ impl KeyLineage {
                         count: run.len() as u64,
                         first: first.write.at,
                         last: last.write.at,
-                        was_watched: run.iter().any(|change| change.write.is_watched),
                         content: last.after.clone(),
                     });
                 }

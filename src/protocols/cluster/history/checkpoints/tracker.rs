@@ -53,8 +53,6 @@ pub(crate) struct KeyLoss {
     pub count: u64,
     /// The times of the first and the last lost write.
     pub(crate) changed: (SimTime, SimTime),
-    /// Whether the node was watching the key at any of the writes.
-    pub(crate) was_watched: bool,
     /// The node on which the changes were made.
     pub(crate) node: NodeId,
     /// The node that continued without the changes.
@@ -392,9 +390,8 @@ impl KeyTracker {
                         || owner_of(id.0, view.site, view.world) == Some(node)
                 };
                 let owned = Vec::from_iter(self.listed.ids_of(key.digest()).filter(is_owned));
-                let is_watched = owned.iter().any(|&id| self.watched.contains(&(node, id)));
                 let lineage = self.lineages.entry(key.clone()).or_default();
-                let write = Write { node, at: view.at, owned, is_watched };
+                let write = Write { node, at: view.at, owned };
                 lineage.record(copy.as_deref(), current.map(Arc::as_ref), &write);
                 *copy = current.cloned();
             });
@@ -468,7 +465,6 @@ impl KeyTracker {
                 resource: id.0,
                 count: lost.count,
                 changed: (lost.first, lost.last),
-                was_watched: lost.was_watched,
                 node: lost.node,
                 successor: node,
                 key: key.clone(),

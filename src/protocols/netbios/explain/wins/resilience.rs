@@ -1,5 +1,6 @@
 //! The part of the WINS servers in a survival table.
 
+use crate::history::nbt::failovers::reaches_no_server;
 use crate::keys::nbt::plan::NbtPlanExt;
 use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::current::running_wins_at;
@@ -44,6 +45,7 @@ pub(crate) fn resilience(plan: &Plan) -> Resilience {
     Resilience {
         replication_time: interval * hops,
         lifetime: lifetime(plan, interval * hops),
+        cannot_register: Some(reaches_no_server),
         replication,
         safeguards,
         ..Resilience::default()

@@ -288,6 +288,12 @@ fn servers_of(client: HostId, world: &World) -> &[Ipv4Addr] {
     world.host(client).nbt().map_or(&[], |nbt| nbt.server_list())
 }
 
+/// Returns `true` if `client` has WINS servers, and none of them could answer it.
+pub(crate) fn reaches_no_server(client: HostId, world: &World, now: SimTime) -> bool {
+    let servers = servers_of(client, world);
+    !servers.is_empty() && !servers.iter().any(|&server| could_answer(server, client, now, world))
+}
+
 fn unavailable_servers(client: HostId, run: &Recording<'_>) -> Vec<Ipv4Addr> {
     let mut servers = servers_of(client, run.world).to_vec();
     servers.retain(|&server| !could_answer(server, client, run.now, run.world));

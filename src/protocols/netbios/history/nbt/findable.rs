@@ -154,7 +154,7 @@ impl TimeUntilFound {
         self.waits.cut_short(host, now);
     }
 
-    /// Records that nobody expects to find `host`.
+    /// Records that `host` is not expected to be found.
     pub(super) fn call_off(&mut self, host: HostId) {
         self.waits.take(host);
     }

@@ -20,7 +20,7 @@ use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome};
 use winstorm_wire::name_service::NodeType;
 
-/// How long a change of a name is remembered, in case a lookup that was under way fails afterward.
+/// The time for which a change of a name is remembered, in case a lookup under way fails afterward.
 const LOOKUP_TIME_MAX: SimDuration = SimDuration::from_secs(30);
 /// The time after its boot within which a host has its address and its servers.
 const START_TIME_MAX: SimDuration = SimDuration::from_mins(1);

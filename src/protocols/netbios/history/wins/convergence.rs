@@ -42,7 +42,7 @@ pub(crate) struct Convergence {
     /// The host on which each server has last started. A node that resumes after a pause may still have an
     /// older instance, whose writes count for nothing.
     instances: Vec<Option<HostId>>,
-    /// The latest time at which each server stopped. A pause loses nothing, and is no stop.
+    /// The latest time at which each server stopped or had its disks replaced. A pause loses nothing.
     stops: Vec<SimTime>,
     /// Empty unless the server [has partners](Convergence::has_partners).
     pub(crate) propagation: Propagation,
@@ -113,7 +113,8 @@ impl Convergence {
         now: SimTime,
     ) {
         if self.has_partners() && self.first_start(server) <= now {
-            self.propagation.on_load(Database { server, own, names, now }, self.stops[server]);
+            self.stops[server] = now;
+            self.propagation.on_load(Database { server, own, names, now }, now);
         }
     }
 

@@ -111,7 +111,11 @@ impl<'a> ConvergenceGauge<'a> {
         }
         let obstacles = match fault.end {
             Some(end) => unbroken_from(end, obstacles),
-            None => Vec::from_iter(self.longest_cut_short(fault.start(), obstacles)),
+            None => {
+                // The outage of a server that another fault has stopped ends with that fault.
+                obstacles.retain(|own| own.entry.is_some() || stopped.contains(&own.server));
+                Vec::from_iter(self.longest_cut_short(fault.start(), obstacles))
+            }
         };
         let last = obstacles.iter().max_by_key(|obstacle| obstacle.rank());
         let missing_since = obstacles.iter().map(|obstacle| obstacle.period.start).min();

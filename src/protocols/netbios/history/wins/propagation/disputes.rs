@@ -80,13 +80,13 @@ impl Disputes {
         refusal: Refusal,
         registrations: &mut Registrations,
     ) {
-        registrations[registration].was_refused = true;
+        registrations[registration].is_irregular = true;
         self.refusals.insert((registration, server), refusal);
     }
 
     /// Records that `server` has lost its record of `entry`, and with it what it was sent.
     pub(super) fn forget(&mut self, entry: EntryId, server: usize, registrations: &Registrations) {
-        for (id, _) in registrations.of(entry).filter(|(_, known)| known.was_refused) {
+        for (id, _) in registrations.of(entry).filter(|(_, known)| known.is_irregular) {
             self.refusals.remove(&(id, server));
         }
     }

@@ -39,7 +39,7 @@ pub(super) struct FurtherEntry {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) struct Answer(u32);
 
-/// What a server's record says about one entry.
+/// The part of a server's record that concerns one entry.
 #[derive(Copy, Clone)]
 pub(super) struct Stored {
     /// The answer while the record is active, or [`Answer::NONE`] if the record does not have the entry.

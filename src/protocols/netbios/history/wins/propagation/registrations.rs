@@ -17,7 +17,7 @@ pub(super) struct Registrations {
     all: Vec<Registration>,
     /// The newest registration of each entry, from which [`Registration::older`] leads to the others.
     newest: Vec<RegistrationId>,
-    /// What each server holds of each entry. A server holds nothing of the entries beyond the end.
+    /// The holding of each server for each entry. A server holds nothing of the entries beyond the end.
     holdings: Vec<Vec<Holding>>,
 }
 
@@ -33,8 +33,9 @@ pub(super) struct Registration {
     /// The number of servers that hold it.
     holders: u16,
     is_released: bool,
-    /// Whether a server has ever refused it, which spares most entries a search among the disputes.
-    pub(super) was_refused: bool,
+    /// Whether a server has ever refused it, or has held it without answering although it was not released.
+    /// The other registrations need no search among the disputes, and all their holders are right.
+    pub(super) is_irregular: bool,
 }
 
 /// The right answer of an entry.
@@ -247,6 +248,9 @@ impl Registrations {
             if stored.owner == write.own && self[id].owner == write.own {
                 self[id].is_released = true;
                 *end = WaitEnd::CutShort;
+            } else if stored.kind != EntryKind::Group {
+                // A list expires on its owner together with the members of other servers.
+                self[id].is_irregular = true;
             }
             let is_group = stored.kind == EntryKind::Group;
             return if is_group { Holding::answering(id) } else { Holding::silent(id) };
@@ -303,8 +307,10 @@ impl Registrations {
             // One write is reported more than once.
             Some(id) if self[id].version == stored.version && !before.is_silent() => false,
             _ if write.cause == Cause::Registration => true,
+            // A list gets a new version for the sake of any member, and in every merge.
+            _ if stored.kind == EntryKind::Member && !stored.is_static => false,
             Some(_) => before.is_silent() || self.right(entry).answer == Answer::NONE,
-            None => stored.kind != EntryKind::Member || stored.is_static,
+            None => true,
         }
     }
 
@@ -416,7 +422,7 @@ impl Registrations {
             older: RegistrationId::NONE,
             holders: 0,
             is_released: false,
-            was_refused: false,
+            is_irregular: false,
         });
         assert!(self.all.len() < Holding::SILENT as usize, "no memory holds so many registrations");
         let id = RegistrationId(self.all.len() as u32);

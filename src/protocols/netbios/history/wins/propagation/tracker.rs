@@ -44,7 +44,7 @@ pub(crate) struct Database<'a> {
 /// The occasion on which records are read.
 #[derive(Copy, Clone)]
 enum Occasion {
-    /// A server has these records after the stop at this time.
+    /// A server has these records after a stop, a wipe or a restore at this time.
     Load(SimTime),
     /// The host with this address has registered or released a name.
     Request(Cause, Ipv4Addr),
@@ -70,14 +70,16 @@ impl Propagation {
     }
 
     /// Reads the database with which a server has started, or that a wipe or a restore has left it. What it
-    /// lacks was lost when it stopped, at `stopped`.
-    pub(crate) fn on_load(&mut self, database: Database<'_>, stopped: SimTime) {
+    /// lacks was lost at `lost_at`.
+    pub(crate) fn on_load(&mut self, database: Database<'_>, lost_at: SimTime) {
         if !self.started.contains(&database.server) {
             self.started.push(database.server);
             self.waits.on_first_start(database.server, database.now);
         }
-        self.passed_over.retain(|&(server, _), _| server != database.server);
-        self.read_all(database, Occasion::Load(stopped));
+        // An owner that has lost its database may reach the same version again, with other records.
+        self.passed_over
+            .retain(|&(server, owner), _| server != database.server && owner != database.own);
+        self.read_all(database, Occasion::Load(lost_at));
     }
 
     /// Reads the records of `name`, which may have changed.
@@ -298,7 +300,7 @@ impl Propagation {
             (None, None) => false,
         };
         let (cause, lost_at) = match occasion {
-            Occasion::Load(stopped) => (Cause::Load, stopped),
+            Occasion::Load(lost_at) => (Cause::Load, lost_at),
             Occasion::Request(cause, address) if is_about(address) => (cause, now),
             // A multihomed record stays when one of its addresses is released.
             Occasion::Request(Cause::Release, _) if member.is_none() => (Cause::Release, now),
@@ -310,22 +312,32 @@ impl Propagation {
         let was_settled = self.is_settled(entry);
         let effect = self.registrations.store(entry, &write);
         if let Some(given_up) = effect.given_up {
-            self.on_giving_up(entry, given_up, &write);
+            self.on_giving_up(entry, given_up, effect.before, &write);
         }
         self.update(entry, server, effect, was_settled, lost_at, now);
     }
 
-    /// Notes what a server knows of the registration `given_up`, which `write` has replaced.
-    fn on_giving_up(&mut self, entry: EntryId, given_up: RegistrationId, write: &Write) {
+    /// Notes what a server knows of the registration `given_up`, which `write` has replaced. The
+    /// server's answer was `before`.
+    fn on_giving_up(
+        &mut self,
+        entry: EntryId,
+        given_up: RegistrationId,
+        before: Answer,
+        write: &Write,
+    ) {
         if write.cause == Cause::Load {
             return self.disputes.forget(entry, write.server, &self.registrations);
         }
         let Some(stored) = write.stored.filter(|stored| stored.state == RecordState::Active) else {
             return;
         };
+        let answer = self.registrations[given_up].answer;
+        let is_member = stored.kind == EntryKind::Member;
+        // A member of a list that had expired was lost, and not left out.
+        let had_expired = is_member && before != answer;
         // The server will not be sent that record again, should it be or become the right one.
-        if stored.answer != self.registrations[given_up].answer {
-            let is_member = stored.kind == EntryKind::Member;
+        if stored.answer != answer && !had_expired {
             let refusal = if is_member { Refusal::LeftOut } else { Refusal::Declined };
             self.disputes.refuse(given_up, write.server, refusal, &mut self.registrations);
         }
@@ -389,8 +401,8 @@ impl Propagation {
         at: SimTime,
         end: WaitEnd,
     ) -> DisputeState {
-        let was_refused = right.registration.is_some_and(|id| self.registrations[id].was_refused);
-        let state = if was_refused || self.waits.was_disputed(entry) {
+        let is_irregular = right.registration.is_some_and(|id| self.registrations[id].is_irregular);
+        let state = if is_irregular || self.waits.was_disputed(entry) {
             self.disputes.update(entry, right, &self.registrations, (at, end))
         } else {
             DisputeState::Undisputed
@@ -515,8 +527,9 @@ impl Propagation {
         now: SimTime,
     ) {
         let before = self.registrations.answer(server, entry);
-        // Servers keep refusing each other's records of a normal group, which all give the same answer.
-        if before == self.registrations[registration].answer {
+        // Servers keep declining each other's records of a normal group, which all give the same answer. A
+        // filter, in contrast, also keeps the answer away once the server has lost it.
+        if before == self.registrations[registration].answer && refusal != Refusal::Withheld {
             return;
         }
         self.disputes.refuse(registration, server, refusal, &mut self.registrations);
@@ -548,8 +561,9 @@ impl Propagation {
         let right = self.registrations.right(entry);
         match right.registration {
             Some(id) => {
+                let registration = &self.registrations[id];
                 right.answer == Answer::ANY
-                    || self.registrations[id].holders() == self.started.len()
+                    || registration.holders() == self.started.len() && !registration.is_irregular
             }
             None => true,
         }
