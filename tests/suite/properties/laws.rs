@@ -111,8 +111,8 @@ fn a_longer_cut_never_makes_a_change_arrive_sooner() {
                 problems.push(format!("a wait lasts {later}, and not until {sooner}"));
             }
         }
-        // The figures compare only if the wait behind them is not one that the shorter cut has alone: that for
-        // a record which its server has lost since, or for the end of a conflict.
+        // The figures compare only if the wait behind them is not one that the shorter cut has alone: that
+        // for a record which its server has lost since, or for the end of a conflict.
         let mut figures = Vec::new();
         let lag = longest(short.lags());
         if long.lags().iter().any(|other| {
@@ -240,8 +240,8 @@ pub(super) fn compare_with_oracle(text: &str, until: Option<SimTime>) -> Outcome
     let mut expected = vec![(LAG.to_string(), lag)];
     let disputes = oracle.disputes();
     let dispute = longest(disputes.clone());
-    // A full list can be undisputed for moments while its controllers register again. These divide its dispute
-    // in other places than for the oracle, but hardly change the sum.
+    // A full list can be undisputed for moments while its controllers register again. These divide its
+    // dispute in other places than for the oracle, but hardly change the sum.
     let sum: f64 =
         disputes.iter().filter(|own| own.about == dispute.about).map(Wait::seconds).sum();
     let listed = oracle.result.measured.disputes.iter().filter(|own| own.name == LIST);
