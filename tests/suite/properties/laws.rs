@@ -320,6 +320,11 @@ fn shortened_in(
     // was not held up by that fault, and counts in the lag alone.
     for (index, _) in week.faults.iter().enumerate().filter(|(_, fault)| fault.lasts.is_none()) {
         let name = format!("fault.f{index}.convergence_time");
+        // Another fault can end this one, whose figure then counts from that end.
+        let mut recoveries = later.measured.recoveries.iter();
+        if recoveries.any(|own| own.metric.name == name && own.fault_end.is_some()) {
+            early.retain(|wait| wait.name != name);
+        }
         early.retain(|wait| {
             let is_same = |lag: &Wait| {
                 !lag.is_cut_short
