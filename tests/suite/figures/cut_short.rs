@@ -352,3 +352,18 @@ fn a_client_behind_its_own_cut_waits_for_no_node_until_all_are_out() {
         assert_cut_short(&run, "failover.time", seconds, 0.1);
     }
 }
+
+#[test]
+fn a_client_whose_request_was_lost_has_not_waited_for_a_later_outage_that_it_never_met() {
+    let text = "title = 't'
+        duration = '30min'
+        subnet.lan = '10.1.0.0/24'
+        host.'wins-{1..2}' = { on = 'lan', wins = true }
+        host.pc = { on = 'lan', boot = '5min', nbt.servers = ['wins-1', 'wins-2'] }
+        fault = [
+            { at = '4min', lasts = '3min', drop_message = { kind = 'registration' } },
+            { at = '6min', lasts = '20s', pause = 'wins-1' },
+            { at = '6min', lasts = '10min', pause = 'wins-2' },
+        ]";
+    assert_ne!(summary(0, text)["metrics"]["failover.time"]["is_lower_bound"], true);
+}

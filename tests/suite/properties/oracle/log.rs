@@ -249,7 +249,8 @@ impl Recorder {
                 }
             }
             ReplicationBody::RecordsResponse(records) => {
-                let range = self.states[receiver].requests[&from];
+                // The receiver may have stopped since it asked.
+                let Some(&range) = self.states[receiver].requests.get(&from) else { return };
                 // A partner that sends only dynamic records leaves the static ones out of the range.
                 for (key, record) in &self.states[sender].table {
                     if record.is_static()

@@ -59,7 +59,7 @@ pub(crate) struct ClientFailover {
     pub successor: Option<Ipv4Addr>,
     /// The latest period in which none of the client's other servers could answer.
     pub without_alternative: Option<Period>,
-    /// Whether the server could have answered each time that it was examined.
+    /// Whether the server could have answered each time that it left the client without a response.
     was_server_up: bool,
 }
 
@@ -159,7 +159,6 @@ impl ClientFailovers {
         let mut relieved = Vec::new();
         for (&client, WaitingClient { failover, unavailable, back_since }) in &mut self.waiting {
             let mut back = std::mem::replace(unavailable, unavailable_servers(client, run));
-            failover.was_server_up &= !unavailable.contains(&failover.server);
             failover.examine_alternatives(unavailable, run);
             let servers = servers_of(client, run.world);
             back.retain(|server| servers.contains(server) && !unavailable.contains(server));
