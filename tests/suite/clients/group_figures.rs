@@ -6,6 +6,8 @@ use super::generator::{DURATION_S, Scenario};
 use super::observations::{Contact, Observations, TICK, TIMEOUT, Write};
 use std::ops::Range;
 
+/// The time after which a cluster service that has halted starts again, in seconds.
+const RESTART_DELAY: f64 = 60.0;
 /// The time after a fault in which its delayed packets may still be on their way, in seconds.
 const AFTEREFFECT: f64 = 4.0;
 
@@ -111,7 +113,10 @@ pub(crate) fn failovers(
             && !all.iter().copied().flatten().any(is_served);
         let reading = if outage.has_moved || has_node_failed { outage.length.reading } else { 0.0 };
         failovers.push(Bounds { reading, is_certain: false, ..outage.length });
-        failovers.extend(vec![Bounds::unseen(since, high); outage.breaks]);
+        // A cluster that keeps halting may serve for less than a tick after each restart.
+        let restarts =
+            if outage.is_noisy || has_node_failed { (high / RESTART_DELAY) as usize } else { 0 };
+        failovers.extend(vec![Bounds::unseen(since, high); outage.breaks.max(restarts)]);
     }
     failovers
 }

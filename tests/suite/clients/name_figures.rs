@@ -49,6 +49,13 @@ pub(crate) fn search(scenario: &Scenario, seen: &Observations, start: &Start) ->
         scenario.faults.iter().filter(|fault| fault.erases_disk()).map(|fault| fault.at as f64);
     let erased =
         erasures.filter(|&at| at > start.at && is_noisy(scenario, at, at)).fold(END, f64::min);
+    // A server that resumes has the record of an earlier start until it reads the release in its queue.
+    let has_restarted =
+        seen.starts.iter().any(|other| other.host == start.host && other.at < start.at);
+    let pauses = scenario.faults.iter().filter(|fault| fault.action.starts_with("pause = 'wins"));
+    let resumed =
+        pauses.map(|fault| fault.until as f64).filter(|&at| has_restarted && at > start.at);
+    let last_certain = resumed.fold(end.min(erased), f64::min);
     for tick in queries.chunk_by(|a, b| a.at == b.at) {
         // An overloaded server may have had the record for as long as a query was in its queue.
         let mut answers = tick.iter().flat_map(|query| &query.answer);
@@ -65,7 +72,7 @@ pub(crate) fn search(scenario: &Scenario, seen: &Observations, start: &Start) ->
                     && !is_noisy(scenario, query.at, query.at)
             }
         });
-        if is_missing && tick[0].at < end.min(erased) {
+        if is_missing && tick[0].at < last_certain {
             last_missing = tick[0].at;
         }
     }
@@ -121,21 +128,22 @@ fn failovers_of_client(
             // A client that stays with its server has perhaps only tried another one as well.
             times[0].is_certain &= previous != Some(exchange.server);
             failovers.extend(times);
-        } else if let Some(since) = client.first_try_elsewhere(exchange)
+            continue;
+        }
+        if let Some(since) = client.first_try_elsewhere(exchange)
             && (is_noisy(scenario, since, exchange.at)
                 || repairs(scenario, since.min(silent_since), exchange.at).next().is_some())
         {
             // The first server answered some requests, or a repair has ended an earlier wait.
             let time = Bounds::new(since, 0.0, exchange.at - since);
             failovers.push(Bounds { is_certain: false, ..time });
-        } else {
-            // The same server answers in the end. The wait counts until it or another one came back.
-            let returns = repairs(scenario, silent_since, exchange.at);
-            failovers.extend(returns.map(|at| Bounds {
-                low: at - silent_since,
-                ..Bounds::unseen(silent_since, at - silent_since)
-            }));
         }
+        // The same server answers in the end. The wait counts until it or another one came back.
+        let returns = repairs(scenario, silent_since, exchange.at);
+        failovers.extend(returns.map(|at| Bounds {
+            low: at - silent_since,
+            ..Bounds::unseen(silent_since, at - silent_since)
+        }));
     }
     // The packets do not show whether a client that has stopped asking still needs an answer.
     if let Some(request) = client.unanswered.iter().find(|request| client.was_in_use(request)) {
