@@ -260,7 +260,17 @@ impl Replay<'_> {
                 holder.withheld.extend(unit.identities(record))
             }
             Step::Logged(Event::Lost { .. }) | Step::FirstStart => {}
-            Step::Loss(record) => holder.record = record.cloned(),
+            Step::Loss(record) => {
+                // An owner that falls back to its released record has taken back the registration too.
+                let is_own = |own: &NameRecord| own.owner.0 == self.log.servers[server].address;
+                let is_taken_back = unit == Unit::Whole
+                    && holder.record.as_ref().is_some_and(is_own)
+                    && record
+                        .is_some_and(|left| is_own(left) && left.state == RecordState::Released);
+                if !is_taken_back {
+                    holder.record = record.cloned();
+                }
+            }
             Step::KnownLoss(record) => {
                 let old = std::mem::replace(&mut holder.presumed, record.cloned());
                 holder.record = record.cloned();
