@@ -66,7 +66,7 @@ growth_tests! {
     pairs_of_servers_in_a_chain: 5000, |n| run(&chain(n.isqrt() + 1));
     // Every server waits for the records of every other, too.
     pairs_of_servers_without_partners: 10000, |n| run(&server_per_subnet(n.isqrt() + 1));
-    pairs_of_servers_that_fail: 2500, |n| run(&failing_servers(n.isqrt() + 1));
+    pairs_of_servers_that_fail: 10000, |n| run(&failing_servers(n.isqrt() + 1));
     pairs_of_servers_behind_failing_links: 2500, |n| run(&servers_behind_failing_links(n.isqrt() + 1));
     days_of_a_routine: 7, |n| run(&working_days(n));
     static_mappings: 1000, |n| run(&static_mappings(n));
