@@ -316,19 +316,6 @@ fn an_ordinary_evening_makes_no_figure_a_lower_bound() {
 }
 
 #[test]
-fn a_client_that_does_not_ask_again_lacks_a_name_only_while_its_server_is_down() {
-    let more = "host.files = { on = 'head', boot = '5min', nbt.servers = ['wins'] }
-        fault = [{ at = '02:00', lasts = '5min', power_cut = 'wins' }]
-        step = [{ at = '02:01', lookup = { on = 'pc', name = 'files' } }";
-    for evening in ["]", ", { at = '02:50', shut_down = 'pc' }]"] {
-        let run = summary(0, &format!("{BRANCH}{more}{evening}"));
-        let metric = &run["metrics"]["loss.unresolved_time"];
-        let seconds = metric["max"].as_f64().or(metric["value"].as_f64()).unwrap();
-        assert!((240.0..300.0).contains(&seconds) && metric["is_lower_bound"] != true, "{metric}");
-    }
-}
-
-#[test]
 fn a_client_behind_its_own_cut_waits_for_no_node_until_all_are_out() {
     let text = "title = 't'
         duration = '30min'

@@ -14,6 +14,7 @@ mod invariants;
 mod lookup_rules;
 mod metric_rules;
 mod metrics;
+mod not_asked_again;
 mod replication_cases;
 mod storms;
 mod topologies;

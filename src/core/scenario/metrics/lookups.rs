@@ -45,7 +45,7 @@ metrics! {
     STILL_UNRESOLVED = latest "name.still_unresolved", "Client-name pairs still failing at the end",
         "pairs", Less, has_lookups, Cost,
         "The number of pairs of a client and a name whose most recent lookup had failed when the \
-         run ended, unless WINS or a broadcast would have given the right answer since.";
+         run ended, unless another lookup would have got the right answer since.";
     TIME = each "lookup.time", "Lookup time", "s", Less, has_lookups, Headline,
         "The time from the start of a lookup until it was answered or failed. A slow lookup is cut \
          short if its client goes down or the run ends.";

@@ -12,9 +12,9 @@ use winstorm_sim::HostEvent;
 pub(crate) fn describe(event: &HostEvent<'_>, _: &View<'_>) -> Option<Annotation> {
     let DnsProtocolEvent(name, event) = event.kind.protocol_event()?;
     let (kind, description) = match event {
-        DnsServerEvent::Answered(DnsStatus::Done) | DnsServerEvent::ForwarderAnswered(_) => {
-            return None;
-        }
+        DnsServerEvent::Answered(DnsStatus::Done)
+        | DnsServerEvent::ForwarderAnswered(_)
+        | DnsServerEvent::Replicated => return None,
         DnsServerEvent::Answered(_) => (Decision, format!("has no address for {name}")),
         DnsServerEvent::WinsAnswered(Some(at)) => {
             (Change, format!("learns from WINS that {name} is at {at}"))

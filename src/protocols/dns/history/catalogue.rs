@@ -37,6 +37,7 @@ pub(super) fn counter_of(event: DnsServerEvent) -> Option<&'static MetricDefinit
         DnsServerEvent::WinsAnswered(None) | DnsServerEvent::ForwarderAnswered(_) => None,
         DnsServerEvent::WinsSilent => Some(&WINS_SILENT),
         DnsServerEvent::Updated => Some(&UPDATES),
+        DnsServerEvent::Replicated => None,
         DnsServerEvent::UpdateRefused(_) => Some(&REFUSED),
     }
 }

@@ -176,6 +176,7 @@ impl DnsHistory {
             DnsServerEvent::Updated => {
                 self.updates.insert(name, Update { at, server, refusal: None });
             }
+            DnsServerEvent::Replicated => {}
             DnsServerEvent::UpdateRefused(why) => {
                 self.updates.insert(name, Update { at, server, refusal: Some(why) });
             }

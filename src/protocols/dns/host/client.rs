@@ -8,7 +8,7 @@ use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use winstorm_base::{Machine, Now, Outbox, RngStream, SimTime, SpareOutbox, hash_bytes};
-use winstorm_netbios::host::nbt_events::NbtProtocolEvent;
+use winstorm_netbios::host::nbt_events::{AnswersChanged, NbtProtocolEvent};
 use winstorm_netbios::keys::nbt::resolver::{LookupRequest, ResolverHook};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{PacketHeader, SubnetId};
@@ -149,6 +149,7 @@ impl ResolverService {
     /// Forgets all cached answers, and on Linux those in Samba's name cache.
     pub(crate) fn flush_caches(&mut self, cx: &mut HostContext<'_>) {
         self.handle_input(ResolverInput::Flush, cx);
+        cx.emit_event(AnswersChanged::Client);
     }
 
     /// Stops sending and answering LLMNR queries, also after a restart.
@@ -216,6 +217,11 @@ impl Service for ResolverService {
         let (subnets, addresses) = cx.adapters().map(|(_, on, address)| (on, address)).unzip();
         self.listen(subnets, cx);
         self.handle_input(ResolverInput::Addresses(addresses), cx);
+        // Other hosts of the subnet may now get an answer by LLMNR or mDNS.
+        let own = self.machine.state.name.as_ref();
+        if let Some(name) = own.and_then(|name| name.workstation_name(self.config.code_page)) {
+            cx.emit_event(AnswersChanged::Name(name));
+        }
     }
 
     fn on_host_down(&mut self, _: StopKind, cx: &mut HostContext<'_>) {
@@ -246,6 +252,7 @@ impl Service for ResolverService {
         } else if let Some(NetworkSettings { domain_servers, domain, .. }) = notice.downcast_ref() {
             let domain = str::from_utf8(domain).ok().and_then(|text| text.parse().ok());
             self.handle_input(ResolverInput::Lease { servers: domain_servers, domain }, cx);
+            cx.emit_event(AnswersChanged::Client);
         } else if let Some(&ProgramLookup { request, name, caller }) = notice.downcast_ref() {
             self.handle_input(ResolverInput::Resolve { request, name, caller }, cx);
         } else if let Some(request) = notice.downcast_ref() {
@@ -276,9 +283,11 @@ pub(crate) const HOOK: ResolverHook = ResolverHook {
             resolver.handle_input(ResolverInput::Resolve { request, name, caller: program }, cx);
         });
     },
+    dry_run: super::dry_run::resolve,
     purge_names: |host, world, sched| {
-        world.with(host, sched, |resolver: &mut ResolverService, _| {
-            resolver.machine.state.smb_cache.0.clear()
+        world.with(host, sched, |resolver: &mut ResolverService, cx| {
+            resolver.machine.state.smb_cache.0.clear();
+            cx.emit_event(AnswersChanged::Client);
         });
     },
     is_in_domain: |host, name, world| {

@@ -7,12 +7,14 @@ use crate::machines::server::{DnsServer, DnsServerConfig, DnsServerEvent, DnsSer
 use std::any::Any;
 use std::net::SocketAddrV4;
 use winstorm_base::{Machine, Outbox, RngStream, SimTime, SpareOutbox};
+use winstorm_netbios::host::nbt_events::AnswersChanged;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{
     Cloner, Handle, HostContext, HostEventKind, ProtocolEvent, Received, Service, ServiceProcess,
     StopKind,
 };
+use winstorm_wire::CodePage;
 
 /// The name of the DNS server in the service control manager.
 pub(crate) const SERVICE: &str = "DNS";
@@ -36,8 +38,9 @@ impl DnsService {
     }
 
     /// Forgets all cached answers.
-    pub(crate) fn flush_cache(&mut self, _: &mut HostContext<'_>) {
+    pub(crate) fn flush_cache(&mut self, cx: &mut HostContext<'_>) {
         self.machine.cache = AnswerCache::default();
+        cx.emit_event(AnswersChanged::Server);
     }
 
     /// Replaces the server with a new one, which continues the random stream.
@@ -51,6 +54,7 @@ impl DnsService {
 fn apply_outputs(
     out: Box<Outbox<DnsServerOutput>>,
     asked: Option<&Received<'_>>,
+    code_page: CodePage,
     cx: &mut HostContext<'_>,
 ) {
     for output in &out.items {
@@ -63,7 +67,12 @@ fn apply_outputs(
                 cx.send(interface, &PacketHeader::udp(from, to), out.bytes(bytes));
             }
             DnsServerOutput::Observe(ref name, event) => {
-                cx.emit_event(DnsProtocolEvent(name.clone(), event))
+                cx.emit_event(DnsProtocolEvent(name.clone(), event));
+                if matches!(event, DnsServerEvent::Updated | DnsServerEvent::Replicated)
+                    && let Some(name) = name.workstation_name(code_page)
+                {
+                    cx.emit_event(AnswersChanged::Name(name));
+                }
             }
             DnsServerOutput::LimitReached(limit) => cx.emit(HostEventKind::LimitReached(limit)),
         }
@@ -101,7 +110,7 @@ impl Service for DnsService {
     ) -> Option<CpuWork> {
         let mut out = cx.take_outbox();
         self.machine.handle((received.from, received.bytes), cx.now(), &mut out);
-        apply_outputs(out, Some(received), cx);
+        apply_outputs(out, Some(received), self.machine.config.code_page, cx);
         None
     }
 
@@ -112,11 +121,12 @@ impl Service for DnsService {
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
         let mut out = cx.take_outbox();
         self.machine.on_deadline(cx.now(), &mut out);
-        apply_outputs(out, None, cx);
+        apply_outputs(out, None, self.machine.config.code_page, cx);
     }
 
     fn boot(&mut self, cx: &mut HostContext<'_>) {
         self.runs = true;
+        cx.emit_event(AnswersChanged::Server);
         self.on_deadline(cx);
     }
 

@@ -20,6 +20,7 @@ use winstorm_base::{SimDuration, SortedMap, SortedSet, keyword_of};
 use winstorm_language::document::{Item, Span, Table};
 use winstorm_language::grammar::{Kind, key};
 use winstorm_language::{Keys, Spanned, Value};
+use winstorm_netbios::host::nbt_events::AnswersChanged;
 use winstorm_netbios::keys::assignments::{Assignee, NameAssignment, NetbiosAlias};
 use winstorm_scenario::{
     Diagnostic, HostProfile, Keyword, PlanBuilder, Step, WorldPlan, table_keyword,
@@ -547,8 +548,9 @@ fn set_zone(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     };
     let step = Step::at_each(&servers, description, unavailable_reason, move |host, context| {
         if unavailable_reason(host, context.world).is_none() {
-            context.world.with(host, context.sched, |service: &mut DnsService, _| {
-                edit.apply(&mut service.machine.config)
+            context.world.with(host, context.sched, |service: &mut DnsService, cx| {
+                edit.apply(&mut service.machine.config);
+                cx.emit_event(AnswersChanged::Server);
             });
         }
     });

@@ -51,8 +51,13 @@ impl AnswerCache {
         let life = SimDuration::from_secs(answer.ttl.into()).min(max);
         if !life.is_zero() {
             let answer = DnsAnswer { ttl: life.secs() as u32, ..answer.clone() };
-            self.0.insert(name.clone(), (now + life, answer));
+            self.insert(name.clone(), now + life, answer);
         }
+    }
+
+    /// Stores `answer` until it `expires`.
+    pub(crate) fn insert(&mut self, name: DnsName, expires: SimTime, answer: DnsAnswer) {
+        self.0.insert(name, (expires, answer));
     }
 
     /// Returns all answers by name, including expired ones, each with its expiry time.

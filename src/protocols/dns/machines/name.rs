@@ -5,6 +5,7 @@ use std::borrow::Borrow;
 use std::fmt;
 use std::str::FromStr;
 use winstorm_base::leading_bytes;
+use winstorm_wire::{CodePage, NetbiosName, Suffix};
 
 const LABEL_MAX: usize = 63;
 /// The maximum length of a name as dotted text, in bytes.
@@ -92,6 +93,11 @@ impl DnsName {
     /// Returns the first label.
     pub(crate) fn first_label(&self) -> DnsName {
         DnsName::new(self.split().0)
+    }
+
+    /// Returns the first label as the NetBIOS name of a Workstation service, if it can be one.
+    pub(crate) fn workstation_name(&self, code_page: CodePage) -> Option<NetbiosName> {
+        NetbiosName::new_in(self.split().0, Suffix::WORKSTATION, code_page).ok()
     }
 
     /// Returns the name without its first label, or `None` if it has only one.

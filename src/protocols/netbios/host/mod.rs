@@ -4,6 +4,7 @@
 //! because on Windows each such address has its own NetBT. The WINS server, if any, runs with the
 //! first instance, or with the one at the address of its cluster.
 
+pub mod dry_run;
 mod effects;
 pub(crate) mod inspection;
 pub mod nbt_events;

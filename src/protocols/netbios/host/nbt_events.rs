@@ -68,6 +68,24 @@ impl ProtocolEvent for NbtProtocolEvent {
     }
 }
 
+/// The event by which another name service reports that a [dry run](super::dry_run) of a lookup may now have
+/// another result.
+#[derive(Copy, Clone, Debug)]
+pub enum AnswersChanged {
+    /// The answers for this name may have changed.
+    Name(NetbiosName),
+    /// Any answer that the host gets as a client may have changed.
+    Client,
+    /// Any answer that the host gives as a server may have changed.
+    Server,
+}
+
+impl ProtocolEvent for AnswersChanged {
+    fn is_routine(&self) -> bool {
+        true
+    }
+}
+
 /// A name to look up, with its expected owner.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct LookupTarget {

@@ -11,13 +11,16 @@ use crate::machines::nbt::{NameUse, NbtClient, NbtInput, Role};
 use crate::machines::wins::{NameTable, OperatorAction, WinsInput, WinsServer};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::SimTime;
+use winstorm_base::{ActorId, SimTime};
 use winstorm_registry::Registry;
 use winstorm_registry::services::wins::WinsSettings;
+use winstorm_scenario::host_at;
+use winstorm_scenario::observation::serving::endpoint;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{HardwareSpec, Host, HostContext, HostId, HostState, Service, World};
 use winstorm_wire::name_calls::LookupOutcome;
 use winstorm_wire::name_notices::PrimaryController;
+use winstorm_wire::name_service::PORT;
 use winstorm_wire::{ScopeId, Suffix};
 
 /// Installs NetBT, WINS or both on a host. `path` is the prefix of the host's RNG stream names.
@@ -253,4 +256,29 @@ pub(crate) fn connects(client: HostId, address: Ipv4Addr, now: SimTime, world: &
     world.net.interface_at(address).is_some_and(|there| {
         world.adapters(client).any(|(from, ..)| world.net.can_deliver(from, there, now))
     })
+}
+
+/// Returns `true` if WINS runs at `address`, and no fault stops all its packets from or to `client`.
+pub(crate) fn could_answer(address: Ipv4Addr, client: HostId, now: SimTime, world: &World) -> bool {
+    host_at(address, world).is_some_and(|server| world.host(server).wins().is_some())
+        && gets_requests(address, PORT, client, now, world)
+}
+
+/// Returns `true` if a host runs at `address`, and no fault stops all packets between its `port` and
+/// `client`.
+pub fn gets_requests(
+    address: Ipv4Addr,
+    port: u16,
+    client: HostId,
+    now: SimTime,
+    world: &World,
+) -> bool {
+    let Some(interface) = world.net.interface_at(address) else { return false };
+    let Some(server) = host_at(address, world) else { return false };
+    let (subnet, ..) = world.net.interface(interface);
+    let here = endpoint(client, world);
+    let there = (subnet, ActorId(server.0));
+    world.host(server).is_running()
+        && connects(client, address, now, world)
+        && !world.net.is_severed_on(Some(port), here, there, now)
 }

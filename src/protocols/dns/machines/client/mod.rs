@@ -69,6 +69,31 @@ impl Resolver {
         llmnr.into_iter().chain(mdns)
     }
 
+    /// Returns an idle copy that has only the cached answers which concern a lookup of `name` by `caller`,
+    /// and the time at which the first of them expires.
+    #[cfg(feature = "simulator")]
+    pub(crate) fn copy_for_lookup(
+        &self,
+        name: winstorm_wire::NetbiosName,
+        caller: CallerKind,
+        now: SimTime,
+    ) -> (Resolver, SimTime) {
+        let mut state = self.state.without_caches();
+        let mut first_expiry = SimTime::MAX;
+        for candidate in &NameSearch::new(0, name, caller, &state, now).candidates {
+            if let Some((expires, answer)) = self.state.cache.entry(candidate, now) {
+                state.cache.insert(candidate.clone(), *expires, answer.clone());
+                first_expiry = first_expiry.min(*expires);
+            }
+        }
+        if let Some(entry) = self.state.smb_cache.get(&name, now) {
+            state.smb_cache.0.insert(name, entry.clone());
+            first_expiry = first_expiry.min(entry.expires);
+        }
+        let (searches, update, virtual_names) = Default::default();
+        (Resolver { state, searches, update, virtual_names }, first_expiry)
+    }
+
     /// Prefetches the state that a lookup needs. Affects only performance.
     #[cfg(feature = "simulator")]
     pub(crate) fn prefetch(&self) {

@@ -81,7 +81,7 @@ pub(super) struct NameSearch {
     /// The time at which the next stage starts even if the DNS stage has not finished.
     pub next_stage_at: SimTime,
     /// The fully qualified names that remain to be queried in DNS.
-    candidates: VecDeque<DnsName>,
+    pub candidates: VecDeque<DnsName>,
     pub open: Vec<OpenQuery>,
     /// The number of outstanding NetBT lookups.
     pub pending_netbios: usize,

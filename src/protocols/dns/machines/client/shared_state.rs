@@ -48,6 +48,22 @@ impl ResolverState {
         }
     }
 
+    /// Returns a copy with empty caches, which draws no random numbers.
+    pub(super) fn without_caches(&self) -> ResolverState {
+        ResolverState {
+            config: self.config.clone(),
+            name: self.name.clone(),
+            addresses: self.addresses.clone(),
+            leased_servers: self.leased_servers.clone(),
+            leased_domain: self.leased_domain.clone(),
+            suffixes: self.suffixes.clone(),
+            cache: AnswerCache::default(),
+            smb_cache: SmbCache::default(),
+            rng: None,
+            ..*self
+        }
+    }
+
     pub(super) fn set_lease(&mut self, servers: &[Ipv4Addr], domain: Option<DnsName>) {
         if servers != self.leased_servers {
             self.preferred = None;

@@ -22,7 +22,7 @@ use winstorm_base::{
     ByteRange, Limit, Machine, Now, Outbox, RngStream, SimDuration, SimTime, SortedMap,
 };
 use winstorm_wire::name_service::{NamePacket, Opcode, Rcode};
-use winstorm_wire::{NetbiosName, ScopeId, Suffix, name_service};
+use winstorm_wire::{ScopeId, name_service};
 use zone::ttl_seconds;
 
 /// How long Windows waits for a forwarder's response (ForwardingTimeout).
@@ -30,7 +30,7 @@ const FORWARDER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
 /// How long a server tries to resolve a name before it fails, as measured with BIND and Samba.
 const RECURSION_TIMEOUT: SimDuration = SimDuration::from_secs(10);
 /// The limit on an alias chain, which ends a loop of aliases.
-const ALIASES_LIMIT: Limit = Limit {
+pub(crate) const ALIASES_LIMIT: Limit = Limit {
     max: 8,
     unit: "aliases in a chain",
     effect: "the DNS server assumes a loop and fails the query",
@@ -61,6 +61,8 @@ pub enum DnsServerEvent {
     WinsSilent,
     /// The server accepted a dynamic update from a host.
     Updated,
+    /// The server stored a dynamic update that another server of the zone had accepted.
+    Replicated,
     /// The server refused a dynamic update for the given reason.
     UpdateRefused(UpdateRefusal),
 }
@@ -139,10 +141,8 @@ impl DnsServer {
             Source::Wins(Zone { wins, negative_ttl, .. }) => {
                 let negative_ttl = ttl_seconds(*negative_ttl);
                 let ttl = ttl_seconds(wins.cache);
-                let (label, _) = name.split();
-                let page = self.config.code_page;
                 // WINS is queried for the workstation name, not the server name (Q173161).
-                let Ok(name) = NetbiosName::new_in(label, Suffix::WORKSTATION, page) else {
+                let Some(name) = name.workstation_name(self.config.code_page) else {
                     return answer(client, no_such_name(negative_ttl), out);
                 };
                 let kind = UpstreamKind::Wins { name, ttl, negative_ttl };
@@ -231,7 +231,9 @@ impl DnsServer {
         }
 
         self.config.zones.set_record(index, name.clone(), ZoneData::Registered(addresses, ttl));
-        if !is_replica {
+        if is_replica {
+            out.push(DnsServerOutput::Observe(name, DnsServerEvent::Replicated));
+        } else {
             for &replica in &self.config.zones[index].replicas {
                 self.backlogs.entry(replica).or_default().add(&name, &update);
             }

@@ -8,16 +8,14 @@
 //! If all its servers have failed, a client may not ask again for hours. Its wait then ends as soon
 //! as one of them could answer, so that the figure does not measure how rarely the client asks.
 
-use crate::host::operations::{NetbiosHostExt, connects};
+use crate::host::operations::{NetbiosHostExt, could_answer};
 use crate::machines::nbt::RetryPolicy;
 use std::net::Ipv4Addr;
-use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::distribution::{Period, WaitEnd};
 use winstorm_scenario::metrics::{Failover, Readings};
-use winstorm_scenario::observation::serving::endpoint;
-use winstorm_scenario::{Plan, Recording, host_at};
+use winstorm_scenario::{Plan, Recording};
 use winstorm_sim::{HostId, World};
-use winstorm_wire::name_service::PORT;
 
 /// The maximum number of failovers that are kept. Beyond it, an even sample is kept.
 const KEPT_MAX: usize = 1 << 16;
@@ -297,30 +295,6 @@ fn unavailable_servers(client: HostId, run: &Recording<'_>) -> Vec<Ipv4Addr> {
     let mut servers = servers_of(client, run.world).to_vec();
     servers.retain(|&server| !could_answer(server, client, run.now, run.world));
     servers
-}
-
-/// Returns `true` if WINS runs at `address`, and no fault stops all its packets from or to `client`.
-pub(super) fn could_answer(address: Ipv4Addr, client: HostId, now: SimTime, world: &World) -> bool {
-    host_at(address, world).is_some_and(|server| world.host(server).wins().is_some())
-        && gets_requests(address, client, now, world)
-}
-
-/// Returns `true` if a host runs at `address`, and no fault stops all name service packets between it and
-/// `client`.
-pub(super) fn gets_requests(
-    address: Ipv4Addr,
-    client: HostId,
-    now: SimTime,
-    world: &World,
-) -> bool {
-    let Some(interface) = world.net.interface_at(address) else { return false };
-    let Some(server) = host_at(address, world) else { return false };
-    let (subnet, ..) = world.net.interface(interface);
-    let here = endpoint(client, world);
-    let there = (subnet, ActorId(server.0));
-    world.host(server).is_running()
-        && connects(client, address, now, world)
-        && !world.net.is_severed_on(Some(PORT), here, there, now)
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use super::lost_names::LostNames;
 use super::outstanding::OutstandingLookups;
 use super::unresolved::UnresolvedNames;
 use super::waits::Waits;
-use crate::host::nbt_events::NbtProtocolEvent;
+use crate::host::nbt_events::{AnswersChanged, NbtProtocolEvent};
 use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::WinsProtocolEvent;
 use crate::keys::nbt::plan::NbtPlanExt;
@@ -72,6 +72,9 @@ impl History for NbtHistory {
         }
         if let Some(event) = event.kind.protocol_event() {
             return self.on_server_event(host, event, run);
+        }
+        if let Some(&change) = event.kind.protocol_event() {
+            return self.on_answers_changed(host, change, run);
         }
         match event.kind {
             HostEventKind::Up => {
@@ -218,6 +221,21 @@ impl NbtHistory {
                 self.found.on_server_change(host, run);
             }
             _ => {}
+        }
+    }
+
+    fn on_answers_changed(
+        &mut self,
+        host: HostId,
+        change: AnswersChanged,
+        run: &mut Recording<'_>,
+    ) {
+        match change {
+            AnswersChanged::Name(name) => {
+                self.unresolved.on_name(name, self.lookups.has_any(), &self.truth, run);
+            }
+            AnswersChanged::Client => self.unresolved.on_client_change(host, &self.truth, run),
+            AnswersChanged::Server => self.unresolved.on_repair(&self.truth, run),
         }
     }
 

@@ -1,24 +1,20 @@
 //! Finds the time from which a lookup that has failed would succeed.
 //!
-//! A client may not ask again for hours, and is not failing meanwhile. Only WINS and broadcasts are
-//! examined. In doubt, the name stays unresolved until the client asks.
+//! A client may not ask again for hours, and is not failing meanwhile. A [`DryRun`] of its lookup is
+//! repeated whenever something that it has consulted may have changed. In doubt, the name stays unresolved
+//! until the client asks.
 
-use super::failovers::{could_answer, gets_requests};
-use super::findable::uses_wins;
-use super::ground_truth::{NameGroundTruth, is_from_netbt};
+use super::ground_truth::NameGroundTruth;
+use crate::host::dry_run::DryRun;
 use crate::host::nbt_events::LookupTarget;
-use crate::host::operations::NetbiosHostExt;
-use crate::keys::nbt::plan::NbtPlanExt;
-use crate::machines::nbt::NbtClient;
+use crate::keys::nbt::lookups::resolver_for;
 use std::collections::VecDeque;
-use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::lookups::{Harm, LookupResult};
-use winstorm_scenario::{CompletedLookup, Recording, host_at};
+use winstorm_scenario::{CompletedLookup, Recording};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
-use winstorm_wire::name_calls::{CallerKind, LookupOutcome};
-use winstorm_wire::name_service::NodeType;
+use winstorm_wire::name_calls::{CallerKind, LookupOutcome, LookupSources};
 
 /// The time for which a change of a name is remembered, in case a lookup under way fails afterward.
 const LOOKUP_TIME_MAX: SimDuration = SimDuration::from_secs(30);
@@ -28,18 +24,27 @@ const START_TIME_MAX: SimDuration = SimDuration::from_mins(1);
 /// The names whose latest lookup by some client has failed.
 #[derive(Clone, Default)]
 pub(super) struct UnresolvedNames {
-    by_client: SortedMap<HostId, SortedMap<NetbiosName, LookupTarget>>,
-    /// The same pairs, by name.
-    by_name: SortedSet<(NetbiosName, HostId)>,
+    by_client: SortedMap<HostId, SortedMap<NetbiosName, FailedLookup>>,
+    /// The same pairs, each after a name that its latest dry run has consulted.
+    by_consulted: SortedSet<(NetbiosName, HostId, NetbiosName)>,
     /// The names that each client failed to resolve although it should have, as through packet loss. Its
-    /// next answer from WINS shows that this is over.
+    /// next answer from a server shows that this is over.
     unlucky: SortedMap<HostId, SortedSet<NetbiosName>>,
-    /// The pairs that wait only for a timer of the client, by its expiry.
+    /// The pairs that may succeed once a timer has expired, by its expiry.
     timers: SortedSet<(SimTime, HostId, NetbiosName)>,
     /// The names that have recently changed while some lookup was under way, in order of time.
     changes: VecDeque<(SimTime, NetbiosName)>,
     /// The latest time at which a fault ended or a server came back.
     repaired_at: SimTime,
+}
+
+/// A lookup to repeat as a dry run.
+#[derive(Clone)]
+struct FailedLookup {
+    target: LookupTarget,
+    program: CallerKind,
+    /// The names that the latest dry run has consulted.
+    consulted: Vec<NetbiosName>,
 }
 
 impl UnresolvedNames {
@@ -60,7 +65,7 @@ impl UnresolvedNames {
             return;
         }
         self.remove(client, target.name);
-        if ended.method == LookupOutcome::Wins {
+        if matches!(ended.method, LookupOutcome::Wins | LookupOutcome::Dns) {
             for name in self.unlucky.remove(&client).into_iter().flatten() {
                 self.check(client, name, run.now, truth, run);
             }
@@ -83,19 +88,24 @@ impl UnresolvedNames {
             }
             self.changes.push_back((run.now, name));
         }
-        if self.by_name.is_empty() {
+        if self.by_consulted.is_empty() {
             return;
         }
-        let pairs = self.by_name.range((name, HostId(0))..=(name, HostId(u32::MAX)));
-        for (name, client) in Vec::from_iter(pairs.copied()) {
-            self.check(client, name, run.now, truth, run);
+        let later = self.by_consulted.range((name, HostId(0), NetbiosName::from_bytes([0; 16]))..);
+        let affected = later.take_while(|&&(consulted, ..)| consulted == name);
+        for (_, client, asked) in Vec::from_iter(affected.copied()) {
+            self.check(client, asked, run.now, truth, run);
         }
     }
 
     /// Records that a fault has ended, or a server may have come back.
     pub(super) fn on_repair(&mut self, truth: &NameGroundTruth, run: &mut Recording<'_>) {
         self.repaired_at = run.now;
-        for (name, client) in self.by_name.clone() {
+        let mut pairs = Vec::new();
+        for (&client, names) in &self.by_client {
+            pairs.extend(names.keys().map(|&name| (client, name)));
+        }
+        for (client, name) in pairs {
             self.check(client, name, run.now, truth, run);
         }
     }
@@ -136,34 +146,24 @@ impl UnresolvedNames {
     ) {
         let client = HostId(ended.lookup.client);
         let name = target.name;
-        if run.plan.nbt_of(client).is_none() {
+        let new = FailedLookup { target, program: ended.program, consulted: Vec::new() };
+        self.by_client.entry(client).or_default().entry(name).or_insert(new).program =
+            ended.program;
+        if !self.would_succeed(client, name, truth, run) {
             return;
         }
-        // WINS does not mend a wrong answer from another source, such as DNS.
-        if !ended.found.is_empty() && !is_from_netbt(client, &name, ended.method, run.world) {
-            return self.remove(client, name);
-        }
-        let since = ended.lookup.started;
-        let is_unexplained = succeeds_from(client, &target, truth, run) == Some(run.now)
-            && !self.has_changed(name, since);
-        // Other programs may not have asked NetBT at all.
-        if is_unexplained && !matches!(ended.program, CallerKind::Netbios | CallerKind::Smb) {
-            return self.remove(client, name);
-        }
-
-        self.by_client.entry(client).or_default().insert(name, target);
-        self.by_name.insert((name, client));
-        if is_unexplained {
-            self.unlucky.entry(client).or_default().insert(name);
+        if self.has_changed(&self.by_client[&client][&name].consulted, ended.lookup.started) {
+            self.remove(client, name);
+            run.name_regained(client, name, run.now);
         } else {
-            self.check(client, name, run.now, truth, run);
+            self.unlucky.entry(client).or_default().insert(name);
         }
     }
 
-    /// Returns `true` if something that may have mended `name` has happened after `since`.
-    fn has_changed(&self, name: NetbiosName, since: SimTime) -> bool {
+    /// Returns `true` if something that may have mended one of `names` has happened after `since`.
+    fn has_changed(&self, names: &[NetbiosName], since: SimTime) -> bool {
         let mut recent = self.changes.iter().rev().take_while(|&&(at, _)| at > since);
-        self.repaired_at > since || recent.any(|&(_, changed)| changed == name)
+        self.repaired_at > since || recent.any(|(_, changed)| names.contains(changed))
     }
 
     /// Reports `name` as regained `since` that time, if `client` lacks it and a lookup would succeed now.
@@ -175,101 +175,58 @@ impl UnresolvedNames {
         truth: &NameGroundTruth,
         run: &mut Recording<'_>,
     ) {
-        let Some(target) = self.by_client.get(&client).and_then(|names| names.get(&name)) else {
-            return;
-        };
-        match succeeds_from(client, target, truth, run) {
-            Some(at) if at == run.now => {
-                self.remove(client, name);
-                run.name_regained(client, name, since);
-            }
-            Some(at) if at <= SimTime::ZERO + run.plan.duration => {
-                self.timers.insert((at, client, name));
-                run.set_deadline(at);
-            }
-            _ => {}
+        if self.would_succeed(client, name, truth, run) {
+            self.remove(client, name);
+            run.name_regained(client, name, since);
         }
+    }
+
+    /// Returns `true` if `client` lacks `name`, and a dry run finds it. Notes what the result depends on.
+    fn would_succeed(
+        &mut self,
+        client: HostId,
+        name: NetbiosName,
+        truth: &NameGroundTruth,
+        run: &mut Recording<'_>,
+    ) -> bool {
+        let lookup = self.by_client.get_mut(&client).and_then(|names| names.get_mut(&name));
+        let Some(lookup) = lookup.filter(|_| run.world.host(client).is_running()) else {
+            return false;
+        };
+        let FailedLookup { target, program, .. } = *lookup;
+        let mut dry_run = DryRun::new(client, target.host, run.now, run.world);
+        // The right answer changes with the owner, even if a cache gives the same address as before.
+        dry_run.depend_on_name(name);
+        let found = match resolver_for(client, target, program, run.plan, run.world) {
+            Some((hook, program)) => (hook.dry_run)(name, program, &mut dry_run),
+            None => dry_run.ask_netbt(name, LookupSources::All),
+        };
+
+        if lookup.consulted != dry_run.consulted {
+            for consulted in std::mem::replace(&mut lookup.consulted, dry_run.consulted) {
+                self.by_consulted.remove(&(consulted, client, name));
+            }
+            self.by_consulted.extend(lookup.consulted.iter().map(|&other| (other, client, name)));
+        }
+        let succeeds = found.is_some_and(|(found, method)| {
+            truth.classify(client, &target, &found, method, run.now, run.world)
+                == LookupResult::Right
+        });
+        if !succeeds && dry_run.expires <= SimTime::ZERO + run.plan.duration {
+            self.timers.insert((dry_run.expires, client, name));
+            run.set_deadline(dry_run.expires);
+        }
+        succeeds
     }
 
     fn remove(&mut self, client: HostId, name: NetbiosName) {
         let Some(names) = self.by_client.get_mut(&client) else { return };
-        if names.remove(&name).is_some() {
-            self.by_name.remove(&(name, client));
+        for consulted in names.remove(&name).into_iter().flat_map(|lookup| lookup.consulted) {
+            self.by_consulted.remove(&(consulted, client, name));
         }
         if names.is_empty() {
             self.by_client.remove(&client);
             self.unlucky.remove(&client);
         }
     }
-}
-
-/// Returns the time, now or later, from which a lookup of `target` by `client` would succeed if only the
-/// client's timers changed. Returns `None` if it would fail.
-fn succeeds_from(
-    client: HostId,
-    target: &LookupTarget,
-    truth: &NameGroundTruth,
-    run: &Recording<'_>,
-) -> Option<SimTime> {
-    let host = run.world.host(client);
-    let nbt = host.nbt().filter(|_| host.is_running())?;
-    let is_right = |found: &[Ipv4Addr], method| {
-        truth.classify(client, target, found, method, run.now, run.world) == LookupResult::Right
-    };
-
-    // The client's timers are readings of its own clock.
-    let mut ready = SimTime::ZERO;
-    if let Some(found) = answer_of_wins(client, nbt, &target.name, run) {
-        is_right(&found, LookupOutcome::Wins).then_some(())?;
-        ready = nbt.servers_suspended_until();
-    } else {
-        let found = answer_to_broadcast(client, nbt, target, run)?;
-        is_right(&[found], LookupOutcome::Broadcast).then_some(())?;
-    }
-    for (name, address, expires) in nbt.cached() {
-        if name == target.name && !is_right(&[address], LookupOutcome::Cache) {
-            ready = ready.max(expires);
-        }
-    }
-
-    if ready <= host.clock().monotonic(run.now) {
-        Some(run.now)
-    } else {
-        // A clock that drifts rounds, which must not make the timer expire twice in one instant.
-        (ready < SimTime::MAX).then(|| host.clock().sim_time(ready).max(run.now + SimDuration(1)))
-    }
-}
-
-/// Returns the addresses that the first server to respond to `client` has for `name`, if it has any.
-fn answer_of_wins(
-    client: HostId,
-    nbt: &NbtClient,
-    name: &NetbiosName,
-    run: &Recording<'_>,
-) -> Option<Vec<Ipv4Addr>> {
-    if !uses_wins(nbt) || nbt.resolves_as(name) == NodeType::B {
-        return None;
-    }
-    let mut servers = nbt.current_server().into_iter().chain(nbt.server_list().iter().copied());
-    let server = servers.find(|&server| could_answer(server, client, run.now, run.world))?;
-    let wins = run.world.host(host_at(server, run.world)?).wins()?;
-    let record = wins.core().names.get(name, &nbt.config().scope)?;
-    record.is_active().then(|| record.addresses().collect())
-}
-
-/// Returns the address with which the owner of `target` would answer a broadcast of `client`, if it would.
-fn answer_to_broadcast(
-    client: HostId,
-    nbt: &NbtClient,
-    target: &LookupTarget,
-    run: &Recording<'_>,
-) -> Option<Ipv4Addr> {
-    let owner = run.world.host(target.host?);
-    let owner_nbt = owner.nbt()?;
-    let is_answered = owner.subnet() == run.world.host(client).subnet()
-        && nbt.node_type() != NodeType::P
-        && owner_nbt.node_type() != NodeType::P
-        && owner_nbt.holds_on(&target.name, None)
-        && gets_requests(owner.address(), client, run.now, run.world);
-    is_answered.then(|| owner.address())
 }

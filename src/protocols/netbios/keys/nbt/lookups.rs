@@ -241,6 +241,33 @@ fn choose_target(
     chosen
 }
 
+/// Returns the kind of program that looks up `target` if the scenario names none.
+fn usual_program(target: LookupTarget) -> CallerKind {
+    match target.name.suffix() {
+        Suffix::SERVER => CallerKind::Smb,
+        Suffix::WORKSTATION => CallerKind::Sockets,
+        _ => CallerKind::Netbios,
+    }
+}
+
+/// Returns the resolver that handles a lookup of `target` by the program `by` on `client`, and the kind of
+/// program that it sees. Returns `None` if the lookup goes straight to NetBT.
+pub(crate) fn resolver_for<'a>(
+    client: HostId,
+    target: LookupTarget,
+    by: CallerKind,
+    plan: &'a WorldPlan,
+    world: &World,
+) -> Option<(&'a ResolverHook, CallerKind)> {
+    let hook = plan.part_of_group::<ResolverHook>(client)?;
+    // A host without an address cannot use its resolver.
+    if world.host(client).address().is_unspecified() {
+        return None;
+    }
+    let is_foreign = by == CallerKind::Locator && !is_own_domain(plan, world, client, target);
+    Some((hook, if is_foreign { usual_program(target) } else { by }))
+}
+
 /// Makes `client` look up `target`. If `use_cache` is `false`, the client's caches are cleared
 /// first.
 pub(crate) fn look_up(
@@ -250,12 +277,7 @@ pub(crate) fn look_up(
     by: Option<CallerKind>,
     use_cache: bool,
 ) {
-    let usual = match target.name.suffix() {
-        Suffix::SERVER => CallerKind::Smb,
-        Suffix::WORKSTATION => CallerKind::Sockets,
-        _ => CallerKind::Netbios,
-    };
-    let by = by.unwrap_or(usual);
+    let by = by.unwrap_or(usual_program(target));
     if context.world.host(client).state() != HostState::On {
         if context.state.is_down_by_fault(client, context.world) {
             let missed = NbtProtocolEvent::LookupMissed(target, by);
@@ -270,13 +292,7 @@ pub(crate) fn look_up(
     if !use_cache {
         context.world.send_netbt_input(client, NbtInput::Purge, context.sched);
     }
-    // A host without an address cannot use its resolver.
-    if let Some(hook) = context.plan.part_of_group::<ResolverHook>(client)
-        && !context.world.host(client).address().is_unspecified()
-    {
-        let is_foreign = by == CallerKind::Locator
-            && !is_own_domain(context.plan, context.world, client, target);
-        let program = if is_foreign { usual } else { by };
+    if let Some((hook, program)) = resolver_for(client, target, by, context.plan, context.world) {
         let lookup = LookupRequest { request, name: target.name, program, use_cache };
         return (hook.resolve)(client, lookup, context.world, context.sched);
     }

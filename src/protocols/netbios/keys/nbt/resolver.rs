@@ -1,5 +1,6 @@
 //! The hook through which another plugin takes over the name lookups of a host.
 
+use crate::host::dry_run::{DryRun, Found};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{HostId, World};
 use winstorm_wire::NetbiosName;
@@ -13,6 +14,8 @@ use winstorm_wire::name_calls::CallerKind;
 pub struct ResolverHook {
     /// Starts a lookup on a host that is running and has an address.
     pub resolve: fn(HostId, LookupRequest, &mut World, &mut Kernel),
+    /// Returns what a lookup of a name by a kind of program would find.
+    pub dry_run: fn(NetbiosName, CallerKind, &mut DryRun<'_>) -> Option<Found>,
     /// Empties the name cache that the resolver keeps in place of NetBT's, if there is one.
     pub purge_names: fn(HostId, &mut World, &mut Kernel),
     /// Returns whether the first label of the host's current DNS domain is the given name,

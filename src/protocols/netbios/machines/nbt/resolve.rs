@@ -80,8 +80,13 @@ impl NbtClient {
     /// Returns the node type whose lookup procedure the query at `index` follows.
     fn procedure_of(&self, index: usize) -> NodeType {
         let query = &self.queries[index];
-        match query.sources() {
-            LookupSources::All => self.resolves_as(&query.name),
+        self.procedure_for(&query.name, query.sources())
+    }
+
+    /// Returns the node type whose procedure looks up `name` in `sources`.
+    pub(crate) fn procedure_for(&self, name: &NetbiosName, sources: LookupSources) -> NodeType {
+        match sources {
+            LookupSources::All => self.resolves_as(name),
             LookupSources::Servers => NodeType::P,
             LookupSources::Broadcast => NodeType::B,
         }
