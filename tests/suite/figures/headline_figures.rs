@@ -294,6 +294,26 @@ fn why_explains_a_convergence_time_by_its_own_period() {
 }
 
 #[test]
+fn why_blames_the_cut_for_a_host_that_starts_beside_a_server_which_no_client_reaches() {
+    let network = "title = 't'
+        duration = '12h'
+        subnet = { head = '10.1.0.0/24', shop = '10.2.0.0/24' }
+        link.line.joins = ['head', 'shop']
+        host.wa = { on = 'head', wins.partners = ['wb'] }
+        host.wb = { on = 'shop', wins.partners = ['wa'] }
+        host.pc = { on = 'head', boot = '5min', nbt.servers = ['wa'] }
+        ";
+    let limit = at_most("client.time_until_found", "5min");
+    for lasts in ["lasts = '5h', ", ""] {
+        let faults = format!(
+            "fault = [{{ at = '2h', {lasts}link_down = 'line' }}, {{ at = '3h', reboot = 'wb' }}]"
+        );
+        let cause = &why(network, &faults, &limit)["causes"][0];
+        assert!(cause["summary"].as_str().unwrap().contains("line"), "{cause}");
+    }
+}
+
+#[test]
 fn why_lists_the_events_of_the_host_that_exceeded_a_limit() {
     let rest = "
         host.late = { on = 'lan', boot = '65min', nbt.servers = ['wa'] }

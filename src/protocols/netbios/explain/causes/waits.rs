@@ -4,11 +4,13 @@ use super::case::{Case, clock, reason};
 use crate::history::nbt::findable::{computer_name, unfindable_name};
 use crate::history::nbt::waits::HostWait;
 use crate::history::wins::backlogs::Queue;
-use crate::host::operations::NetbiosHostExt;
+use crate::history::wins::details::Availability;
+use crate::host::operations::{NetbiosHostExt, could_answer};
 use crate::keys::nbt::plan::NbtPlanExt;
 use crate::keys::servers::WinsPlanExt;
-use crate::machines::nbt::{NameState, Registrar};
+use crate::machines::nbt::{NameState, NbtClient, Registrar};
 use crate::machines::wins::WinsProfile;
+use winstorm_base::SimTime;
 use winstorm_scenario::Unreachable;
 use winstorm_scenario::metrics::CauseKind::Event;
 use winstorm_scenario::metrics::distribution::WaitEnd;
@@ -24,7 +26,11 @@ impl Case<'_, '_> {
             return false;
         };
         self.inquiry.concerns(host);
-        let Some(until) = until else { return self.not_stored(host) || self.lacks_names(host) };
+        let Some(until) = until else {
+            return self.registered_out_of_reach(host, since)
+                || self.not_stored(host)
+                || self.lacks_names(host);
+        };
         let Some(planned) = self.plan.nbt_of(host) else { return false };
         // The host may have been switched off since.
         let (servers, name) = match self.world.host(host).nbt() {
@@ -70,6 +76,9 @@ impl Case<'_, '_> {
         {
             return true;
         }
+        if self.was_cut_off_before(server, until) {
+            return self.was_out(server, since..until, &consequence);
+        }
         let period = since..=until;
         if let Some(cause) = self.long_queue(
             host,
@@ -85,6 +94,26 @@ impl Case<'_, '_> {
         let summary = format!("WINS started on {own} only at {}. {consequence}", clock(started));
         period.contains(&started)
             && self.report(reason(server, Event, "wins.started-late", summary))
+    }
+
+    /// Reports why no client can reach the server of `host`, if `host` itself still can.
+    fn registered_out_of_reach(&mut self, host: HostId, since: SimTime) -> bool {
+        let servers = self.world.host(host).nbt().map_or(&[][..], NbtClient::server_list);
+        let reached =
+            servers.iter().find(|&&address| could_answer(address, host, self.at, self.world));
+        let Some(server) = reached.and_then(|&address| self.server_at(address)) else {
+            return false;
+        };
+        let who = self.inquiry.name(host);
+        let consequence = format!("{who} started at {}, and cannot be found.", clock(since));
+        self.was_cut_off_before(server, self.at)
+            && self.was_out(server, since..self.at, &consequence)
+    }
+
+    /// Returns `true` if `server` ran just before `end`, but no client could reach it.
+    fn was_cut_off_before(&self, server: HostId, end: SimTime) -> bool {
+        self.past(server)
+            .is_some_and(|past| *past.availability.before(end).1 == Availability::CutOff)
     }
 
     /// Reports why no server has a name that `host` believes to be registered, if that is so.
