@@ -209,7 +209,17 @@ fn both_figures_are_right_in_rare_networks() {
         (596, "a server is restored from the image of its wiped disk"),
         (1399, "a banned owner is wiped, and reaches its old version again"),
         (1883, "a merge brings back members that their owner has removed"),
+        (2657, "a member that a filter withholds gets a new version"),
         (3378, "a server loses an answer that a filter then withholds"),
+        (4393, "a wipe destroys the only record that shows the release of a normal group"),
+        (4790, "a wiped owner uses the version of an active record for its tombstone"),
+        (5216, "a partner keeps a member whose owner has tombstoned the list"),
+        (5288, "a restore takes back the removal of a member, and its return"),
+        (10383, "a member joins a list after its dispute"),
+        (10717, "the tombstone of a banned owner expires before anyone asks for it"),
+        (20173, "a server tombstones the replica that has replaced its own record"),
+        (20895, "an administrator deletes the replica whose tombstone never came"),
+        (21206, "a wiped owner enters its static mapping again, with the same version"),
     ] {
         assert_eq!(
             compare_with_oracle(&Week::generate(number).text(), None),

@@ -9,7 +9,7 @@ mod log;
 mod streams;
 
 use crate::lab::time_at;
-use answers::{Answer, Erasure, Moment, Unit};
+use answers::{Answer, Moment, Unit};
 use log::{Event, Key, Log};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -73,9 +73,8 @@ impl Oracle {
         let (result, log) = log::record(&log::load(text), edits, until);
         let end = SimTime::ZERO + result.sim_time;
         let mut oracle = Oracle { result, log, scenario, end, units: BTreeMap::new() };
-        let erasures = oracle.erasures();
         for (key, entries) in &oracle.log.names {
-            for (unit, moments) in answers::moments(entries, &oracle.log, &erasures) {
+            for (unit, moments) in answers::moments(entries, &oracle.log) {
                 oracle.units.insert((key.clone(), unit), moments);
             }
         }
@@ -221,25 +220,6 @@ impl Oracle {
             }
         }
         times
-    }
-
-    fn erasures(&self) -> Vec<Erasure> {
-        let mut erasures = Vec::new();
-        for span in self.spans() {
-            let fault = self.fault(&span.name);
-            let image = match fault.get("restore").and_then(toml::Value::as_table) {
-                Some(restore) => time_of(restore, "image").expect("a restore has an image"),
-                None if fault.contains_key("wipe") => SimTime::ZERO,
-                None => continue,
-            };
-            for (server, own) in self.log.servers.iter().enumerate() {
-                if span.hosts.contains(&own.host) {
-                    erasures.push(Erasure { server, at: span.from, image });
-                }
-            }
-        }
-        erasures.sort_by_key(|erasure| erasure.at);
-        erasures
     }
 
     fn spans(&self) -> impl Iterator<Item = &FaultSpan> {

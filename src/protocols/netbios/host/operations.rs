@@ -224,7 +224,7 @@ impl NetbiosWorldExt for World {
                 | OperatorAction::PushNow { .. }
                 | OperatorAction::Scavenge { .. }
         );
-        if self.emits_packets && !is_routine {
+        if !is_routine {
             with_names(self, id, sched, |_, cx| cx.emit_event(DatabaseEdited));
         }
         with_names(self, id, sched, |names, cx| names.handle_wins(WinsInput::Operator(action), cx));

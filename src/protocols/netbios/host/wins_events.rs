@@ -31,8 +31,7 @@ pub enum WinsProtocolEvent {
     Committed,
 }
 
-/// The event emitted when an operator edits the records or the partners of a server, if the run
-/// observes packets.
+/// The event emitted when an operator edits the records or the partners of a server.
 #[derive(Debug)]
 pub struct DatabaseEdited;
 

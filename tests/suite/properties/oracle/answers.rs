@@ -32,20 +32,11 @@ pub(super) struct Moment {
     pub is_disputed: bool,
 }
 
-/// A wipe or a restore of the disk of a server.
-#[derive(Copy, Clone)]
-pub(super) struct Erasure {
-    pub server: usize,
-    pub at: SimTime,
-    /// The time whose records the disk then has. It is zero for a wipe.
-    pub image: SimTime,
-}
-
 /// The identity by which a server is known to hold a change, or to have been sent it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Identity {
-    /// The addresses tell a version from one that a restored server has used again, and from a join.
-    Record { owner: Ipv4Addr, version: u64, addresses: Answer },
+    /// The contents tell a version from one that a restored server has used again, and from a join.
+    Record { owner: Ipv4Addr, version: u64, addresses: Answer, is_tombstone: bool },
     /// The unit's member in an active list of any owner.
     Member { owner: Ipv4Addr },
 }
@@ -101,17 +92,13 @@ struct Replay<'a> {
 }
 
 /// Returns the states of each unit of the name that has `entries`, in order. Several can have the same time.
-pub(super) fn moments(
-    entries: &[Entry],
-    log: &Log,
-    erasures: &[Erasure],
-) -> Vec<(Unit, Vec<Moment>)> {
+pub(super) fn moments(entries: &[Entry], log: &Log) -> Vec<(Unit, Vec<Moment>)> {
     let mut replays = Vec::new();
     for unit in units(entries) {
         let holders = vec![Holder::default(); log.servers.len()];
         replays.push(Replay { unit, log, holders, registrations: Vec::new(), moments: Vec::new() });
     }
-    for (at, server, step) in steps(entries, log, erasures) {
+    for (at, server, step) in steps(entries, log) {
         let is_arrival =
             matches!(step, Step::Logged(Event::Stored { cause: Cause::Replication, .. }));
         let mut moments = Vec::new();
@@ -151,11 +138,7 @@ fn units(entries: &[Entry]) -> BTreeSet<Unit> {
 }
 
 /// Returns the `entries` with their servers, in the order of the times at which they count.
-fn steps<'a>(
-    entries: &'a [Entry],
-    log: &Log,
-    erasures: &[Erasure],
-) -> Vec<(SimTime, usize, Step<'a>)> {
+fn steps<'a>(entries: &'a [Entry], log: &Log) -> Vec<(SimTime, usize, Step<'a>)> {
     let mut steps = Vec::new();
     for (index, server) in log.servers.iter().enumerate() {
         if server.first_start() < SimTime::MAX {
@@ -163,33 +146,16 @@ fn steps<'a>(
         }
     }
     for &Entry { at, server, ref event } in entries {
-        let Event::Lost { record, stopped_at } = event else {
-            steps.push((at, server, Step::Logged(event)));
-            continue;
-        };
-        let explains = |own: &Erasure| own.server == server && (*stopped_at..at).contains(&own.at);
-        // After an erasure, the restart only corrects what was expected of the disk.
-        let lost_at = if erasures.iter().any(explains) { at } else { *stopped_at };
-        steps.push((lost_at, server, Step::Loss(record.as_ref())));
-        steps.push((at, server, Step::KnownLoss(record.as_ref())));
+        match event {
+            Event::Lost { record, stopped_at } => {
+                steps.push((*stopped_at, server, Step::Loss(record.as_ref())));
+                steps.push((at, server, Step::KnownLoss(record.as_ref())));
+            }
+            Event::Erased(record) => steps.push((at, server, Step::KnownLoss(record.as_ref()))),
+            _ => steps.push((at, server, Step::Logged(event))),
+        }
     }
     steps.sort_by_key(|&(at, ..)| at);
-    // The run may end before the server starts again, so its records are taken from its past.
-    for &Erasure { server, at, image } in erasures {
-        if log.servers[server].first_start() > at {
-            continue;
-        }
-        let mut record = None;
-        for (_, _, step) in steps.iter().filter(|step| step.0 <= image && step.1 == server) {
-            match *step {
-                Step::Logged(Event::Stored { record: stored, .. }) => record = stored.as_ref(),
-                Step::Loss(left) | Step::KnownLoss(left) => record = left,
-                Step::Logged(_) | Step::FirstStart => {}
-            }
-        }
-        steps.push((at, server, Step::KnownLoss(record)));
-        steps.sort_by_key(|&(at, ..)| at);
-    }
     steps
 }
 
@@ -229,7 +195,8 @@ impl Unit {
 
 fn identity_of(record: &NameRecord) -> Identity {
     let addresses = record.addresses().collect();
-    Identity::Record { owner: record.owner.0, version: record.version.0, addresses }
+    let is_tombstone = record.state == RecordState::Tombstone;
+    Identity::Record { owner: record.owner.0, version: record.version.0, addresses, is_tombstone }
 }
 
 impl Replay<'_> {
@@ -259,7 +226,7 @@ impl Replay<'_> {
             Step::Logged(Event::Withheld(record)) => {
                 holder.withheld.extend(unit.identities(record))
             }
-            Step::Logged(Event::Lost { .. }) | Step::FirstStart => {}
+            Step::Logged(Event::Lost { .. } | Event::Erased(_)) | Step::FirstStart => {}
             Step::Loss(record) => {
                 // An owner that falls back to its released record has taken back the registration too.
                 let is_own = |own: &NameRecord| own.owner.0 == self.log.servers[server].address;
@@ -417,6 +384,19 @@ impl Replay<'_> {
             }
             return;
         }
+        // A list that has expired on the member's owner is then tombstoned or deleted like any name.
+        let address = self.log.servers[server].address;
+        let has_member =
+            |list: &NameRecord| list.members.find(member).is_some_and(|one| one.owner.0 == address);
+        if old.is_some_and(|old| old.state == RecordState::Released && has_member(old))
+            && new.is_none_or(|new| new.state == RecordState::Tombstone)
+            && *cause == Cause::Maintenance
+            && let Some(earlier) = self.registration_with(Some(own.clone()))
+            && self.registrations[earlier].fate == Fate::Released
+        {
+            self.registrations[earlier].fate =
+                Fate::Ended(new.map(identity_of).into_iter().collect());
+        }
         let is_by_owner = before.as_ref() == Some(&own) && *cause != Cause::Replication;
         if after.is_none()
             && (is_by_owner || *cause == Cause::Release(member))
@@ -431,10 +411,12 @@ impl Replay<'_> {
     }
 
     fn register(&mut self, owner: usize, answer: Answer, identity: Identity) {
-        // What was sent so far was an earlier registration, even if the version is used again.
-        for holder in &mut self.holders {
-            holder.sent.remove(&identity);
-            holder.withheld.remove(&identity);
+        // A member has no version, so what was sent so far was an earlier registration.
+        if let Identity::Member { .. } = identity {
+            for holder in &mut self.holders {
+                holder.sent.remove(&identity);
+                holder.withheld.remove(&identity);
+            }
         }
         let identities = vec![identity];
         let number = self.registrations.len();

@@ -56,6 +56,8 @@ pub(super) enum Event {
     Stored { record: Option<NameRecord>, cause: Cause, has_new_version: bool },
     /// The server has started with another record than it had when it stopped.
     Lost { record: Option<NameRecord>, stopped_at: SimTime },
+    /// A wipe or a restore has left the stopped server with this record.
+    Erased(Option<NameRecord>),
     /// The server has been sent this record, and has decided what to do with it.
     Received(NameRecord),
     /// A filter has kept this record out of a pull.
@@ -145,6 +147,8 @@ struct State {
     table: BTreeMap<Key, NameRecord>,
     /// The time since which the server has been stopped, if it has run before.
     stopped_at: Option<SimTime>,
+    /// Whether the server's disk was wiped or restored in the current kernel event.
+    is_erased: bool,
     /// The server's reports in the current kernel event.
     events: Vec<WinsProtocolEvent>,
     /// The owners whose records the server never pulls.
@@ -179,7 +183,8 @@ impl Capture for Tap {
 impl History for Tap {
     fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
         let reported = event.kind.protocol_event::<WinsProtocolEvent>();
-        if reported.is_none() && !matches!(event.kind, HostEventKind::Paused(_)) {
+        let is_erased = event.kind.disk_lost_since().is_some();
+        if reported.is_none() && !is_erased && !matches!(event.kind, HostEventKind::Paused(_)) {
             return;
         }
         RECORDER.with_borrow_mut(|recorder| {
@@ -188,6 +193,7 @@ impl History for Tap {
                 return;
             };
             recorder.states[index].events.extend(reported.copied());
+            recorder.states[index].is_erased |= is_erased;
             let host = run.world.host(event.host);
             servers[index].set_running(host.is_running() && host.wins().is_some(), run.now);
         });
@@ -196,8 +202,12 @@ impl History for Tap {
     fn settle(&mut self, _: Option<HostId>, run: &mut Recording<'_>) {
         RECORDER.with_borrow_mut(|recorder| {
             for server in 0..recorder.states.len() {
+                let is_erased = std::mem::take(&mut recorder.states[server].is_erased);
                 if !recorder.states[server].events.is_empty() {
                     recorder.on_events(server, run);
+                }
+                if is_erased && recorder.log.servers[server].first_start() <= run.now {
+                    recorder.on_erasure(server, run);
                 }
             }
         });
@@ -309,6 +319,21 @@ impl Recorder {
         for replica in undecided.extract_if(.., is_decided) {
             let key = (replica.name, replica.scope.clone());
             self.log.add(key, run.now, server, Event::Received(replica));
+        }
+    }
+
+    /// Logs what a wipe or a restore has left on the disk of `server`.
+    fn on_erasure(&mut self, server: usize, run: &Recording<'_>) {
+        let names = run.world.host(self.log.servers[server].host).stopped_wins_names();
+        let mut table = BTreeMap::new();
+        for record in names.expect("the server has stopped").iter() {
+            table.insert((record.name, record.scope.clone()), record.into_owned());
+        }
+        let new = State { table, stopped_at: Some(run.now), ..State::default() };
+        let old = std::mem::replace(&mut self.states[server], new).table;
+        let table = &self.states[server].table;
+        for key in BTreeSet::from_iter(old.keys().chain(table.keys())) {
+            self.log.add(key.clone(), run.now, server, Event::Erased(table.get(key).cloned()));
         }
     }
 

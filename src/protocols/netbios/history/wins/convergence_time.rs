@@ -72,7 +72,7 @@ impl<'a> ConvergenceGauge<'a> {
             let mut lacks = Vec::new();
             let mut oldest: Option<Lack> = None;
             for lack in unsettled.iter().filter_map(|&entry| propagation.open_lack(server, entry)) {
-                if lack.period.start > lack.since || propagation.was_disputed(lack.entry) {
+                if lack.period.start > lack.since || propagation.may_be_ignored(lack.entry) {
                     lacks.push(lack);
                 } else if oldest.as_ref().is_none_or(|oldest| lack.since < oldest.since) {
                     oldest = Some(lack);

@@ -23,7 +23,7 @@ use super::rule_effects::RuleEffects;
 use super::timeline::ReplicationTimeline;
 use super::traced::{TracedServer, record_of};
 use crate::host::operations::NetbiosHostExt;
-use crate::host::wins_events::{DatabaseFingerprint, WinsProtocolEvent};
+use crate::host::wins_events::{DatabaseEdited, DatabaseFingerprint, WinsProtocolEvent};
 use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::current::{current_host, queue_length};
 use crate::machines::wins::{NameKind, NameTable, Observation, Owner, PullKind, RequestKind};
@@ -174,6 +174,10 @@ impl History for WinsHistory {
             && let Some(index) = self.index_of(host)
         {
             self.find_running_instance(index, host, run);
+        } else if event.kind.protocol_event::<DatabaseEdited>().is_some()
+            && let Some(index) = self.index_of(host)
+        {
+            self.convergence.propagation.on_edit(index, run.now);
         } else if event.kind.protocol_event::<DiskWiped>().is_some() {
             self.on_disk_loss(host, &NameTable::default(), run.now);
         } else if event.kind.protocol_event::<DiskRestored>().is_some()

@@ -32,10 +32,19 @@ pub(super) struct Registration {
     older: RegistrationId,
     /// The number of servers that hold it.
     holders: u16,
-    is_released: bool,
+    release: Option<Release>,
     /// Whether a server has ever refused it, or has held it without answering although it was not released.
     /// The other registrations need no search among the disputes, and all their holders are right.
     pub(super) is_irregular: bool,
+}
+
+/// The way in which a registration was released.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Release {
+    /// The owner's record is all that shows it.
+    OnOwner,
+    /// The owner has sent the tombstone of a normal group, for which servers still answer.
+    Replicated,
 }
 
 /// The right answer of an entry.
@@ -154,7 +163,7 @@ impl Registrations {
     #[inline]
     pub(super) fn right(&self, entry: EntryId) -> Right {
         for (id, registration) in self.of(entry) {
-            if registration.is_released {
+            if registration.release.is_some() {
                 return Right { answer: Answer::ANY, registration: Some(id) };
             }
             if registration.holders > 0 || registration.answer == Answer::NONE {
@@ -202,10 +211,13 @@ impl Registrations {
             if let Some(id) = given_up {
                 self[id].holders -= 1;
                 // Only the owner's record shows a release, and the replicas are still active.
-                if before.is_silent()
+                let has_lost_release = write.cause == Cause::Load
+                    && self[id].owner == write.own
+                    && self[id].release == Some(Release::OnOwner);
+                if (before.is_silent() || has_lost_release)
                     && write.stored.is_none_or(|own| own.kind != EntryKind::Member)
                 {
-                    self[id].is_released = false;
+                    self[id].release = None;
                 }
             }
             if let Some(id) = after.registration() {
@@ -236,7 +248,7 @@ impl Registrations {
             && self.has_lost_address(id, stored, write)
         {
             // A multihomed host releases one address at a time, and none of that replicates.
-            self[id].is_released = true;
+            self[id].release = Some(Release::OnOwner);
             *end = WaitEnd::CutShort;
             let is_active = stored.state == RecordState::Active;
             return if is_active { Holding::answering(id) } else { Holding::silent(id) };
@@ -246,7 +258,9 @@ impl Registrations {
             let same = before.registration().filter(|&id| self[id].answer == stored.answer);
             let id = same.unwrap_or_else(|| self.identify(entry, stored, write));
             if stored.owner == write.own && self[id].owner == write.own {
-                self[id].is_released = true;
+                let is_tombstone = stored.state == RecordState::Tombstone;
+                self[id].release =
+                    Some(if is_tombstone { Release::Replicated } else { Release::OnOwner });
                 *end = WaitEnd::CutShort;
             } else if stored.kind != EntryKind::Group {
                 // A list expires on its owner together with the members of other servers.
@@ -259,25 +273,38 @@ impl Registrations {
             return Holding::answering(self.identify(entry, stored, write));
         }
 
-        let id = if write.is_new_version && self.is_registration(entry, before, stored, write) {
-            // A record that its holder has defended is the result of a conflict.
-            if self.answer_of(before) != stored.answer {
-                *end = WaitEnd::CutShort;
-            }
-            self.add(entry, stored.answer, write.own, stored.version, Place::Newest)
+        let is_new = write.is_new_version && self.is_registration(entry, before, stored, write);
+        // A record that its holder has defended is the result of a conflict.
+        if is_new && self.answer_of(before) != stored.answer {
+            *end = WaitEnd::CutShort;
+        }
+        let id = if is_new {
+            let same = self.made_again(entry, stored);
+            same.unwrap_or_else(|| {
+                self.add(entry, stored.answer, write.own, stored.version, Place::Newest)
+            })
         } else {
             self.identify(entry, stored, write)
         };
-        if write.cause == Cause::Registration {
-            // The host has returned to a server that still has its record.
+        if is_new || write.cause == Cause::Registration {
+            // The host may have returned to a server that still has its record.
             self.unlink(entry, id);
             self.link(entry, id, Place::Newest);
         }
         // A released member comes back with the lists of the partners, which know of no release.
         if stored.kind != EntryKind::Member || write.cause != Cause::Other {
-            self[id].is_released = false;
+            self[id].release = None;
         }
         Holding::answering(id)
+    }
+
+    /// Returns the registration that no server could tell from `stored`. An owner that has lost its database
+    /// may give a name the same version and addresses again.
+    fn made_again(&self, entry: EntryId, stored: &Stored) -> Option<RegistrationId> {
+        let record = (stored.owner, stored.version, stored.answer);
+        let mut all = self.of(entry).filter(|_| stored.kind != EntryKind::Member);
+        all.find(|(_, known)| (known.owner, known.version, known.answer) == record)
+            .map(|(id, _)| id)
     }
 
     /// Returns whether `stored` is the owner's record of the registration `id`, from which it has removed an
@@ -306,6 +333,14 @@ impl Registrations {
         match before.registration().filter(is_same) {
             // One write is reported more than once.
             Some(id) if self[id].version == stored.version && !before.is_silent() => false,
+            // A member has no version of its own, so nothing new spreads if it is right already.
+            Some(id)
+                if stored.kind == EntryKind::Member
+                    && self.right(entry)
+                        == Right { answer: stored.answer, registration: Some(id) } =>
+            {
+                false
+            }
             _ if write.cause == Cause::Registration => true,
             // A list gets a new version for the sake of any member, and in every merge.
             _ if stored.kind == EntryKind::Member && !stored.is_static => false,
@@ -326,7 +361,7 @@ impl Registrations {
         let is_owner = held.owner == write.own;
         let Some(stored) = write.stored else {
             // The tombstone of a normal group counts as a release, and so does its expiry.
-            let is_expired_group = held.is_released && !before.is_silent();
+            let is_expired_group = held.release.is_some() && !before.is_silent();
             if is_owner && !is_expired_group {
                 // A deletion has no version, so no record can stand for it.
                 self.remove(entry, id, write.own, VersionId(u64::MAX));
@@ -346,7 +381,7 @@ impl Registrations {
         if !is_member || is_owner && (is_tombstone || write.is_new_version) {
             self.remove(entry, id, write.own, stored.version);
         } else if is_owner || write.cause == Cause::Release {
-            self[id].is_released = true;
+            self[id].release = Some(Release::OnOwner);
         } else {
             // Only its own server can remove a member. This one has merely lost it.
             return;
@@ -385,7 +420,10 @@ impl Registrations {
         let mut has_owner = false;
         for (id, known) in self.of(entry).filter(|(_, known)| known.owner == stored.registrar) {
             if known.answer == stored.answer {
-                if !has_own_version || known.version <= stored.version {
+                if stored.kind == EntryKind::Member
+                    || !has_own_version
+                    || known.version <= stored.version
+                {
                     return id;
                 }
                 // An owner that has lost its database counts its versions anew.
@@ -421,7 +459,7 @@ impl Registrations {
             version,
             older: RegistrationId::NONE,
             holders: 0,
-            is_released: false,
+            release: None,
             is_irregular: false,
         });
         assert!(self.all.len() < Holding::SILENT as usize, "no memory holds so many registrations");

@@ -29,6 +29,8 @@ pub(crate) struct Propagation {
     assigned: Vec<(SimTime, VersionId)>,
     /// The version up to which a server has passed over an unwanted owner, by server and owner.
     passed_over: SortedMap<(usize, Owner), VersionId>,
+    /// The server that an administrator has last edited, and the time.
+    last_edit: Option<(usize, SimTime)>,
 }
 
 /// The database of a server.
@@ -61,6 +63,7 @@ impl Propagation {
             started: Vec::new(),
             assigned: vec![(SimTime::MAX, VersionId::ZERO); server_count],
             passed_over: SortedMap::new(),
+            last_edit: None,
         }
     }
 
@@ -80,6 +83,11 @@ impl Propagation {
         self.passed_over
             .retain(|&(server, owner), _| server != database.server && owner != database.own);
         self.read_all(database, Occasion::Load(lost_at));
+    }
+
+    /// Records that an administrator is about to edit the database of `server`.
+    pub(crate) fn on_edit(&mut self, server: usize, now: SimTime) {
+        self.last_edit = Some((server, now));
     }
 
     /// Reads the records of `name`, which may have changed.
@@ -228,17 +236,16 @@ impl Propagation {
         self.waits.past_lacks(server, after)
     }
 
-    /// Returns `true` if `entry` is or has been disputed.
-    pub(crate) fn was_disputed(&self, entry: EntryId) -> bool {
-        self.waits.was_disputed(entry)
+    /// Returns `true` if `entry` or its list is or has been disputed.
+    pub(crate) fn may_be_ignored(&self, entry: EntryId) -> bool {
+        self.waits.may_be_ignored(entry)
     }
 
     /// Returns the entries that were disputed just before `at`.
     pub(crate) fn disputed_before(&self, at: SimTime) -> SortedSet<EntryId> {
         let mut entries = self.disputes.before(at);
         for entry in entries.clone() {
-            let fellows = self.entries.fellow_members(entry).into_iter();
-            entries.extend(fellows.filter(|&fellow| self.was_disputed(fellow)));
+            entries.extend(self.entries.fellow_members(entry));
         }
         entries
     }
@@ -310,7 +317,11 @@ impl Propagation {
         let write = Write { server, own, stored, cause, is_new_version };
 
         let was_settled = self.is_settled(entry);
-        let effect = self.registrations.store(entry, &write);
+        let mut effect = self.registrations.store(entry, &write);
+        // What an administrator has put right has not arrived.
+        if self.last_edit == Some((server, now)) {
+            effect.end = WaitEnd::CutShort;
+        }
         if let Some(given_up) = effect.given_up {
             self.on_giving_up(entry, given_up, effect.before, &write);
         }
@@ -408,6 +419,9 @@ impl Propagation {
             DisputeState::Undisputed
         };
         let fellows = self.entries.fellow_members(entry);
+        if fellows.iter().any(|&fellow| self.waits.was_disputed(fellow)) {
+            self.waits.mark_in_disputed_list(entry);
+        }
         if fellows.iter().any(|&fellow| self.disputes.is_open(fellow)) {
             return DisputeState::Continues;
         }
@@ -544,8 +558,9 @@ impl Propagation {
         owner: Owner,
         version: VersionId,
     ) -> Option<RegistrationId> {
-        let mut all = self.registrations.of(entry);
-        all.find(|(_, known)| known.owner == owner && known.version <= version).map(|(id, _)| id)
+        // Nobody could send one that no server holds any more.
+        let mut held = self.registrations.of(entry).filter(|(_, known)| known.holders() > 0);
+        held.find(|(_, known)| known.owner == owner && known.version <= version).map(|(id, _)| id)
     }
 
     /// Returns the oldest change of `entry` that `server` is behind, if any.

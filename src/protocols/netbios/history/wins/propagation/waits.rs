@@ -11,7 +11,7 @@ use super::entries::{Answer, EntryId};
 use super::lag::{LagWait, ReplicationLag};
 use crate::machines::wins::Owner;
 use std::ops::Range;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::distribution::WaitEnd;
 
 /// The number of a change, counted from 1. A later change has a higher number.
@@ -24,6 +24,8 @@ pub(super) struct Waits {
     changes: Vec<Change>,
     entries: Vec<EntryChanges>,
     servers: Vec<Server>,
+    /// The members of lists that have been disputed, including those that joined afterward.
+    in_disputed_lists: SortedSet<EntryId>,
     pub(super) lag: ReplicationLag,
     /// Whether to keep each lack. The convergence time needs only the oldest of those that end together.
     pub(super) keeps_each_lack: bool,
@@ -100,6 +102,7 @@ impl Waits {
             changes: Vec::new(),
             entries: Vec::new(),
             servers: vec![server; server_count],
+            in_disputed_lists: SortedSet::new(),
             lag: ReplicationLag::default(),
             keeps_each_lack: false,
         }
@@ -135,6 +138,12 @@ impl Waits {
     #[inline]
     pub(super) fn was_disputed(&self, entry: EntryId) -> bool {
         self.entry(entry).disputed != ChangeId::NONE
+    }
+
+    /// Returns `true` if a convergence time may ignore `entry`, whose lacks thus cannot stand for others.
+    #[inline]
+    pub(super) fn may_be_ignored(&self, entry: EntryId) -> bool {
+        self.was_disputed(entry) || self.in_disputed_lists.contains(&entry)
     }
 
     /// Returns the oldest change of `entry` that a server with the answer `held` is behind.
@@ -173,6 +182,11 @@ impl Waits {
         if let Some(changes) = self.entries.get_mut(entry.index()) {
             changes.disputed = changes.latest;
         }
+    }
+
+    /// Records that another member of the list of `entry` is or has been disputed.
+    pub(super) fn mark_in_disputed_list(&mut self, entry: EntryId) {
+        self.in_disputed_lists.insert(entry);
     }
 
     /// Records that `server` ceases at `at` to be behind the changes `missed` of an entry.
@@ -288,10 +302,9 @@ impl Waits {
         if lack.period.is_empty() {
             return;
         }
-        // A convergence time may ignore a disputed entry, which therefore must not stand for others.
         let is_ordinary = end == WaitEnd::Fulfilled
             && lack.period.start == lack.since
-            && !self.was_disputed(lack.entry);
+            && !self.may_be_ignored(lack.entry);
         let server = &mut self.servers[server];
         if !is_ordinary {
             return server.other_lacks.push(lack);
