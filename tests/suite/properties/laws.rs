@@ -18,7 +18,6 @@ const PRECISION: f64 = 0.002;
 const TRANSFER: f64 = 15.0;
 /// The time for which a pull can wait for a partner that does not answer, in seconds.
 const RETRIES: f64 = 30.0;
-const LIST: &str = "CORP<1C>";
 const LAG: &str = "replication.lag";
 /// The ends of the names of the metrics whose largest value is the longest wait.
 const WAITS: &[&str] = &[
@@ -220,6 +219,11 @@ fn both_figures_are_right_in_rare_networks() {
         (20173, "a server tombstones the replica that has replaced its own record"),
         (20895, "an administrator deletes the replica whose tombstone never came"),
         (21206, "a wiped owner enters its static mapping again, with the same version"),
+        (30136, "a banned owner is wiped, and registers below the version that was passed over"),
+        (31436, "an expired list starts anew, and a merge brings back its other members"),
+        (31444, "another server tombstones the older record that a restored owner has released"),
+        (31711, "a list is tombstoned after the release of a member"),
+        (32787, "a member that was released elsewhere returns to its owner without a new version"),
     ] {
         assert_eq!(
             compare_with_oracle(&Week::generate(number).text(), None),
@@ -247,19 +251,8 @@ pub(super) fn compare_with_oracle(text: &str, until: Option<SimTime>) -> Outcome
     let lag = longest(oracle.lags());
     let is_exercised = lag.seconds() > 0.0;
     let mut problems = Vec::new();
-    let mut expected = vec![(LAG.to_string(), lag)];
-    let disputes = oracle.disputes();
-    let dispute = longest(disputes.clone());
-    // A full list can be undisputed for moments while its controllers register again. These divide its
-    // dispute in other places than for the oracle, but hardly change the sum.
-    let sum: f64 =
-        disputes.iter().filter(|own| own.about == dispute.about).map(Wait::seconds).sum();
-    let listed = oracle.result.measured.disputes.iter().filter(|own| own.name == LIST);
-    let listed: f64 = listed.map(|own| own.length(oracle.result.end()).as_secs_f64()).sum();
-    let is_divided = (listed - sum).abs() < sum / 100.0 && (listed - sum).abs() > PRECISION;
-    if !(dispute.about.ends_with(LIST) && is_divided) {
-        expected.push(("replication.dispute_time".into(), dispute));
-    }
+    let dispute = longest(oracle.disputes());
+    let mut expected = vec![(LAG.to_string(), lag), ("replication.dispute_time".into(), dispute)];
     for label in oracle.faults() {
         let name = format!("fault.{label}.convergence_time");
         match (oracle.convergence(label), oracle.result.metric(&name)) {

@@ -115,7 +115,15 @@ impl Oracle {
     pub(super) fn disputes(&self) -> Vec<Wait> {
         let mut disputes = Vec::new();
         for (unit, moments) in &self.units {
-            for (from, until) in periods(moments, |index| moments[index].is_disputed) {
+            // A dispute goes on if it begins again in the instant in which it has ended.
+            let is_disputed = |index: usize| {
+                let at = moments[index].at;
+                moments[index..]
+                    .iter()
+                    .take_while(|later| later.at == at)
+                    .any(|later| later.is_disputed)
+            };
+            for (from, until) in periods(moments, is_disputed) {
                 let is_cut_short = until.is_none_or(|end| !end.is_arrival);
                 let until = until.map_or(self.end, |end| end.at);
                 disputes.push(Wait { from, until, is_cut_short, about: describe(unit) });

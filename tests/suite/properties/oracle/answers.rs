@@ -48,6 +48,8 @@ struct Registration {
     answer: Answer,
     /// The records that carry the registration. Renumbering adds one.
     identities: Vec<Identity>,
+    /// The older released records that stand for the registration on its restored owner, and nowhere else.
+    restored: Vec<Identity>,
     fate: Fate,
 }
 
@@ -71,6 +73,8 @@ struct Holder {
     disputed: Option<usize>,
     sent: BTreeSet<Identity>,
     withheld: BTreeSet<Identity>,
+    /// Whether the member has been registered again since the server last stored the list.
+    is_outdated: bool,
 }
 
 enum Step<'a> {
@@ -199,13 +203,25 @@ fn identity_of(record: &NameRecord) -> Identity {
     Identity::Record { owner: record.owner.0, version: record.version.0, addresses, is_tombstone }
 }
 
+impl Registration {
+    /// Returns `true` if `server` holds the registration in a record with `identity`.
+    fn is_carried(&self, server: usize, identity: &Identity) -> bool {
+        self.identities.contains(identity)
+            || server == self.owner && self.restored.contains(identity)
+    }
+}
+
 impl Replay<'_> {
     fn apply(&mut self, server: usize, step: &Step<'_>) {
         let (unit, holder) = (self.unit, &mut self.holders[server]);
         match *step {
             Step::Logged(Event::Stored { record, cause, has_new_version }) => {
                 let old = std::mem::replace(&mut holder.record, record.clone());
+                let is_outdated = std::mem::take(&mut holder.is_outdated);
                 for identity in old.iter().flat_map(|old| unit.identities(old)) {
+                    if is_outdated && matches!(identity, Identity::Member { .. }) {
+                        continue;
+                    }
                     if record.as_ref().is_some_and(NameRecord::is_active) {
                         holder.sent.insert(identity);
                     } else if old.as_ref().is_some_and(NameRecord::is_active) {
@@ -243,7 +259,7 @@ impl Replay<'_> {
                 holder.record = record.cloned();
                 self.keep_release(server, old.as_ref(), record);
                 // Another version of the same registration is no loss.
-                let carried = |record| self.registration_with(unit.identity(record));
+                let carried = |record| self.registration_with(server, unit.identity(record));
                 if carried(old.as_ref()) != carried(record) {
                     let holder = &mut self.holders[server];
                     holder.sent.clear();
@@ -260,10 +276,10 @@ impl Replay<'_> {
         if let (Unit::Whole, Some(old), Some(new)) = (self.unit, old, new)
             && new.state == RecordState::Released
             && new.addresses().eq(old.addresses())
-            && let Some(index) = self.registration_with(Some(identity_of(old)))
+            && let Some(index) = self.registration_with(server, Some(identity_of(old)))
             && self.registrations[index].owner == server
         {
-            self.registrations[index].identities.push(identity_of(new));
+            self.registrations[index].restored.push(identity_of(new));
         }
     }
 
@@ -278,7 +294,7 @@ impl Replay<'_> {
     ) {
         let address = self.log.servers[server].address;
         let own_old = old.filter(|old| old.owner.0 == address);
-        let earlier = self.registration_with(self.unit.identity(old));
+        let earlier = self.registration_with(server, self.unit.identity(old));
         let Some(new) = new else {
             if let Some(earlier) = earlier
                 && own_old.is_some_and(|old| old.state != RecordState::Tombstone)
@@ -380,6 +396,14 @@ impl Replay<'_> {
             let last = self.registrations.last();
             let stands = last.is_some_and(|last| last.owner == server && last.fate == Fate::Stands);
             if !stands || before != after {
+                // A member has no version, so what was sent before a new list was an earlier registration.
+                for (index, holder) in
+                    self.holders.iter_mut().enumerate().filter(|_| has_new_version)
+                {
+                    holder.sent.remove(&own);
+                    holder.withheld.remove(&own);
+                    holder.is_outdated = index != server;
+                }
                 self.register(server, Answer::from([member]), own);
             }
             return;
@@ -391,7 +415,7 @@ impl Replay<'_> {
         if old.is_some_and(|old| old.state == RecordState::Released && has_member(old))
             && new.is_none_or(|new| new.state == RecordState::Tombstone)
             && *cause == Cause::Maintenance
-            && let Some(earlier) = self.registration_with(Some(own.clone()))
+            && let Some(earlier) = self.registration_with(server, Some(own.clone()))
             && self.registrations[earlier].fate == Fate::Released
         {
             self.registrations[earlier].fate =
@@ -400,7 +424,7 @@ impl Replay<'_> {
         let is_by_owner = before.as_ref() == Some(&own) && *cause != Cause::Replication;
         if after.is_none()
             && (is_by_owner || *cause == Cause::Release(member))
-            && let Some(earlier) = self.registration_with(before)
+            && let Some(earlier) = self.registration_with(server, before)
             && self.registrations[earlier].fate == Fate::Stands
         {
             self.registrations[earlier].fate = match new {
@@ -411,13 +435,6 @@ impl Replay<'_> {
     }
 
     fn register(&mut self, owner: usize, answer: Answer, identity: Identity) {
-        // A member has no version, so what was sent so far was an earlier registration.
-        if let Identity::Member { .. } = identity {
-            for holder in &mut self.holders {
-                holder.sent.remove(&identity);
-                holder.withheld.remove(&identity);
-            }
-        }
         let identities = vec![identity];
         let number = self.registrations.len();
         self.registrations.push(Registration {
@@ -425,27 +442,27 @@ impl Replay<'_> {
             owner,
             answer,
             identities,
+            restored: Vec::new(),
             fate: Fate::Stands,
         });
     }
 
-    /// Returns the index of the newest registration that `identity` carries.
-    fn registration_with(&self, identity: Option<Identity>) -> Option<usize> {
+    /// Returns the index of the newest registration that `identity` carries on `server`.
+    fn registration_with(&self, server: usize, identity: Option<Identity>) -> Option<usize> {
         let identity = identity?;
         self.registrations
             .iter()
-            .rposition(|registration| registration.identities.contains(&identity))
+            .rposition(|registration| registration.is_carried(server, &identity))
     }
 
     /// Returns the newest registration that a server still holds, or whose fate is known.
     fn newest(&self) -> Option<&Registration> {
         self.registrations.iter().rfind(|registration| {
-            let mut held = self
-                .holders
-                .iter()
-                .filter_map(|holder| self.unit.identity(holder.presumed.as_ref()));
-            registration.fate != Fate::Stands
-                || held.any(|one| registration.identities.contains(&one))
+            let holds = |(server, holder): (usize, &Holder)| {
+                let held = self.unit.identity(holder.presumed.as_ref());
+                held.is_some_and(|held| registration.is_carried(server, &held))
+            };
+            registration.fate != Fate::Stands || self.holders.iter().enumerate().any(holds)
         })
     }
 
@@ -459,7 +476,7 @@ impl Replay<'_> {
         };
         let is_released = self.holders[newest.owner].presumed.as_ref().is_some_and(|record| {
             record.state == RecordState::Released
-                && newest.identities.contains(&identity_of(record))
+                && newest.is_carried(newest.owner, &identity_of(record))
         });
         match &newest.fate {
             Fate::Ended(tombstones) => (Some(Answer::new()), tombstones),

@@ -372,13 +372,16 @@ impl Registrations {
         let is_tombstone = stored.state == RecordState::Tombstone;
         if stored.owner != write.own {
             // Nothing else tells of a removal by an owner that is not simulated.
-            if is_tombstone && stored.owner == held.owner && stored.version > held.version {
+            let is_later = stored.owner == held.owner && stored.version > held.version;
+            if is_tombstone && is_later && held.release.is_none() {
                 self.remove(entry, id, stored.owner, stored.version);
             }
             return;
         }
         let is_member = stored.kind == EntryKind::Member;
-        if !is_member || is_owner && (is_tombstone || write.is_new_version) {
+        // An expired list starts anew with the first member that returns, and the others stay released.
+        let is_dropped = write.is_new_version && !before.is_silent();
+        if !is_member || is_owner && (is_tombstone || is_dropped) {
             self.remove(entry, id, write.own, stored.version);
         } else if is_owner || write.cause == Cause::Release {
             self[id].release = Some(Release::OnOwner);

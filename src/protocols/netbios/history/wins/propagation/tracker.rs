@@ -79,9 +79,7 @@ impl Propagation {
             self.started.push(database.server);
             self.waits.on_first_start(database.server, database.now);
         }
-        // An owner that has lost its database may reach the same version again, with other records.
-        self.passed_over
-            .retain(|&(server, owner), _| server != database.server && owner != database.own);
+        self.passed_over.retain(|&(server, _), _| server != database.server);
         self.read_all(database, Occasion::Load(lost_at));
     }
 
@@ -119,6 +117,9 @@ impl Propagation {
         match *seen {
             Observation::VersionAssigned { version, .. } if self.assigned[server].0 != now => {
                 self.assigned[server] = (now, version);
+                // An owner that has lost its database may use a version again, for another record.
+                self.passed_over
+                    .retain(|&(_, owner), &mut passed| owner != database.own || passed < version);
             }
             Observation::Registered { name, address } => {
                 self.read(database, name, Occasion::Request(Cause::Registration, address));
