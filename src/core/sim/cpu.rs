@@ -146,6 +146,11 @@ impl<T> Cpu<T> {
         cost * self.waiting(queue) as u64
     }
 
+    /// Returns the service time of one query.
+    pub(crate) fn query_cost(&self) -> SimDuration {
+        self.config.query
+    }
+
     /// Removes and returns every running or queued item that matches the predicate, for example
     /// when a process exits.
     pub fn remove_matching(&mut self, matches: impl Fn(&T) -> bool) -> Vec<T> {

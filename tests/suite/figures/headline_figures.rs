@@ -314,6 +314,20 @@ fn why_blames_the_cut_for_a_host_that_starts_beside_a_server_which_no_client_rea
 }
 
 #[test]
+fn why_blames_the_cut_and_not_the_evening_that_ended_the_wait() {
+    let network = "title = 't'
+        duration = '12h'
+        subnet = { head = '10.1.0.0/24', shop = '10.2.0.0/24' }
+        link.line.joins = ['head', 'shop']
+        host.wins = { on = 'head', wins = true }
+        host.pc = { on = 'shop', boot = '02:10', nbt.servers = ['wins'] }
+        fault = [{ at = '2h', lasts = '9h', link_down = 'line' }]
+        step = [{ at = '6h', shut_down = 'pc' }]";
+    let cause = &why(network, "", &at_most("client.time_until_found", "5min"))["causes"][0];
+    assert!(cause["summary"].as_str().unwrap().contains("line"), "{cause}");
+}
+
+#[test]
 fn why_lists_the_events_of_the_host_that_exceeded_a_limit() {
     let rest = "
         host.late = { on = 'lan', boot = '65min', nbt.servers = ['wa'] }

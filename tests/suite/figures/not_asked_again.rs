@@ -68,13 +68,64 @@ const PC: &str = "host.pc = { on = 'shop', profile = 'w11', boot = '10min', DNS 
 
 #[test]
 fn wins_would_answer_once_its_server_is_back() {
-    let mut case = Case::of(&["host.wins = { on = 'head', wins = true }
-        host.files = { on = 'head', boot = '5min', nbt.servers = ['wins'] }
-        host.pc = { on = 'shop', boot = '1h', nbt.servers = ['wins'] }
-        fault = [{ at = '02:00', lasts = '5min', power_cut = 'wins' }]"]);
+    let mut case = Case::of(&[
+        WINS,
+        "host.pc = { on = 'shop', boot = '1h', nbt.servers = ['wins'] }
+        fault = [{ at = '02:00', lasts = '5min', power_cut = 'wins' }]",
+    ]);
     let wait = case.confirmed_wait();
     case.steps = "{ at = '02:50', shut_down = 'pc' }".into();
     assert_eq!(value(&case.metrics(None)["loss.unresolved_time"]), wait);
+}
+
+const WINS: &str = "host.wins = { on = 'head', wins = true }
+host.files = { on = 'head', boot = '5min', nbt.servers = ['wins'] }
+";
+
+#[test]
+fn a_server_does_not_answer_while_a_fault_makes_it_slow_or_unreliable() {
+    let pc = "host.pc = { on = 'shop', boot = '1h', nbt.servers = ['wins'] }\n";
+    for fault in [
+        "delay = { on = 'line', by = '3s' }",
+        "loss = { on = 'line', odds = '99%' }",
+        "slow_host = { on = 'wins', factor = 5000 }",
+        "drop_message = { kind = 'query' }",
+    ] {
+        let fault = format!("fault = [{{ at = '02:00', lasts = '30min', {fault} }}]");
+        assert_eq!(Case::of(&[WINS, pc, &fault]).confirmed_wait().round(), 1740.0, "{fault}");
+    }
+}
+
+#[test]
+fn a_client_goes_on_to_the_server_that_has_the_name() {
+    let rest = "host.empty = { on = 'head', wins = true }
+        fault = [{ at = '02:00', lasts = '30min', link_down = 'line' }]
+        host.pc = { on = 'shop', boot = '1h', nbt.servers = ['empty', 'wins'], ";
+    for pc in ["profile = 'w11' }", "profile = 'samba', nbt.tags = [['empty'], ['wins']] }"] {
+        assert_eq!(Case::of(&[WINS, rest, pc]).confirmed_wait().round(), 1740.0, "{pc}");
+    }
+}
+
+#[test]
+fn a_broadcast_would_be_answered_once_it_reaches_the_owner_or_a_proxy() {
+    let controller = "domain.corp = 'CORP'
+        host.files = { on = 'shop', nbt = { domain = 'corp', role = 'pdc' } }";
+    let proxy =
+        format!("{WINS}host.px = {{ on = 'shop', nbt = {{ servers = ['wins'], proxy = true }} }}");
+    let block = "block = { to = 'files', only_broadcasts = true }";
+    for (hosts, name, fault) in [
+        (controller, "CORP#1C", block),
+        ("host.files.on = ['head', 'shop']", "files", block),
+        (&proxy, "files", "link_down = 'line'"),
+    ] {
+        // The end of an unrelated fault mends nothing.
+        let rest = format!(
+            "\nhost.pc.on = 'shop'\nhost.other.on = 'head'
+            fault = [{{ at = '02:00', lasts = '30min', {fault} }}, {{ at = '02:05', reboot = 'other' }}]"
+        );
+        let case = Case { name, ..Case::of(&[hosts, &rest]) };
+        assert_eq!(case.confirmed_wait().round(), 1740.0, "{hosts}");
+    }
 }
 
 #[test]

@@ -109,6 +109,16 @@ fn lost_changes_belong_to_the_fault_or_step_that_lost_them() {
 }
 
 #[test]
+fn an_edit_belongs_to_its_step_although_the_cluster_takes_a_moment_to_go_offline() {
+    let folder = workspace(&include_str!("../data/three-losses.toml").replace("nt40", "w2k"));
+    let result = folder.run(0, "run case.toml --format json").json();
+    let incidents = result["incidents"].as_array().unwrap().iter();
+    let losses = incidents.filter(|own| own["title"] == "cluster.lost_changes");
+    let uncharged = losses.filter(|own| own["blame"]["needed"] == json!([]));
+    assert_eq!(Vec::from_iter(uncharged.map(|own| &own["amount"]["count"])), [1]);
+}
+
+#[test]
 fn an_edit_where_the_resource_does_not_run_is_charged_to_no_fault() {
     assert_three_losses("node-1", "node-1");
 }

@@ -55,6 +55,16 @@ impl Hardware {
         self.slowdowns.completion(now, usual).since(now)
     }
 
+    /// Estimates how long the queries that are queued would take at the usual speed.
+    pub fn query_backlog(&self) -> SimDuration {
+        self.cpu.backlog(QUERIES)
+    }
+
+    /// Estimates how long a query that arrives at `now` would take to be answered.
+    pub fn query_time(&self, now: SimTime) -> SimDuration {
+        self.slowdowns.completion(now, self.query_backlog() + self.cpu.query_cost()).since(now)
+    }
+
     /// Returns the processor and its queues.
     pub fn cpu(&self) -> &Cpu<QueuedWork> {
         &self.cpu

@@ -19,7 +19,7 @@ use crate::machines::profile::{ClusterProfile, ClusterVersion};
 use crate::machines::wire::{GroupId, ResourceId};
 use std::cmp::Reverse;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::catalogue::{YES_OR_NO, role_series_name};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::{Distribution, WaitEnd};
@@ -309,7 +309,7 @@ impl Measurement<'_> {
             let (first, last) = loss.changed;
             let is_edit =
                 first == last && self.view.plan.steps.iter().any(|step| step.is_at(first));
-            let is_undone_edit = is_edit && self.is_planned_restart(loss.resource, loss.at);
+            let is_undone_edit = is_edit && self.is_planned_restart(loss.resource, first, loss.at);
             losses.push(LostChanges {
                 at: loss.at,
                 made: first..=last,
@@ -320,15 +320,23 @@ impl Measurement<'_> {
         out.harm.push(HarmLog::of_lost_changes(LOST_CHANGES.named(&[self.name]), losses));
     }
 
-    /// Returns whether the group of `resource` was out at `at` because it had been moved or taken offline.
-    fn is_planned_restart(&self, resource: ResourceId, at: SimTime) -> bool {
+    /// Returns whether the group of `resource` was out at `at` because a step had moved it or taken it
+    /// offline. The step at `edited` has done neither.
+    fn is_planned_restart(&self, resource: ResourceId, edited: SimTime, at: SimTime) -> bool {
+        /// The time within which a cluster acts on a request, which may need an update of all nodes.
+        const REACTION_MAX: SimDuration = SimDuration::from_secs(5);
+
         let id = self.plan.resource(resource).group;
         let group = self.observed.groups.iter().find(|group| group.id == id);
         let outage = group.and_then(|group| group.outages.iter().rfind(|outage| outage.from <= at));
         outage.is_some_and(|outage| {
+            let has_caused = |time: SimTime| {
+                time == outage.from
+                    || time != edited && (time..time + REACTION_MAX).contains(&outage.from)
+            };
             at <= outage.end()
                 && matches!(outage.cause, OutageCause::ResourceOffline(_) | OutageCause::HandedOver)
-                && self.view.plan.steps.iter().any(|step| step.is_at(outage.from))
+                && self.view.plan.steps.iter().any(|step| step.times().any(has_caused))
         })
     }
 

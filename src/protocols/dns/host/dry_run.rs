@@ -6,12 +6,12 @@ use crate::machines::client::{CallerKind, Resolver, ResolverInput, ResolverOutpu
 use crate::machines::message::{DnsAnswer, DnsBody, DnsMessage};
 use crate::machines::name::DnsName;
 use crate::machines::ports::{CLIENT_PORT, PORT};
-use crate::machines::server::{ALIASES_LIMIT, DnsServer, Source};
+use crate::machines::server::{
+    ALIASES_LIMIT, DnsServer, FORWARDER_TIMEOUT, RECURSION_TIMEOUT, Source,
+};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Now, Outbox};
-use winstorm_netbios::host::dry_run::{DryRun, Found};
-use winstorm_netbios::host::operations::gets_requests;
-use winstorm_scenario::host_at;
+use winstorm_base::{Machine, Now, Outbox, SimDuration};
+use winstorm_netbios::host::dry_run::{Asker, DryRun, Found};
 use winstorm_sim::{HostId, Service};
 use winstorm_wire::name_calls::LookupOutcome;
 use winstorm_wire::{NetbiosName, ScopeId};
@@ -40,7 +40,7 @@ pub(super) fn resolve(
             match *output {
                 ResolverOutput::Send { to, bytes, .. } => {
                     let query = DnsMessage::decode(sent.bytes(bytes))?;
-                    let mut path = Path { asker: run.client, hops: Vec::new() };
+                    let mut path = Path { asker: (run.client, CLIENT_PORT), hops: Vec::new() };
                     if let Some(answer) = ask_server(*to.ip(), &query.name, &mut path, run) {
                         deliver(to, query, answer, &mut resolver, now, &mut out);
                     }
@@ -84,17 +84,24 @@ fn deliver(
 
 /// Returns the addresses with which the owner would answer an LLMNR or mDNS query for `name`.
 fn ask_on_link(port: u16, name: &DnsName, run: &mut DryRun<'_>) -> Option<Vec<Ipv4Addr>> {
-    let owner = &run.world.host(run.owner?).service::<ResolverService>()?.machine;
-    owner.names_on_link().find(|(own_port, own)| *own_port == port && own == name)?;
-    run.depend_on_name(name.workstation_name(owner.state.config.code_page)?);
-    run.owner_on_link(port)?;
-    Some(owner.state.addresses.clone())
+    let DryRun { world, owners, .. } = *run;
+    for &owner in owners {
+        if let Some(ResolverService { machine, .. }) = world.host(owner).service()
+            && machine.names_on_link().any(|(own_port, own)| own_port == port && own == *name)
+        {
+            run.depend_on_name(name.workstation_name(machine.state.config.code_page)?);
+            if run.address_on_link(owner, CLIENT_PORT, port).is_some() {
+                return Some(machine.state.addresses.clone());
+            }
+        }
+    }
+    None
 }
 
 /// The way that a query has taken through the servers.
 struct Path {
     /// The host that has sent the query to the current server.
-    asker: HostId,
+    asker: Asker,
     /// The servers that have been asked, each with the name. None is asked again, which ends a loop.
     hops: Vec<(HostId, DnsName)>,
 }
@@ -106,13 +113,10 @@ fn ask_server(
     path: &mut Path,
     run: &mut DryRun<'_>,
 ) -> Option<DnsAnswer> {
-    let host = host_at(address, run.world)?;
+    let host = run.reached_at(path.asker, address, PORT)?;
     let service = run.world.host(host).service::<DnsService>()?;
     let hop = (host, name.clone());
-    if !service.listens_on(PORT)
-        || !gets_requests(address, PORT, path.asker, run.now, run.world)
-        || path.hops.contains(&hop)
-    {
+    if !service.listens_on(PORT) || path.hops.contains(&hop) {
         return None;
     }
     path.hops.push(hop);
@@ -141,17 +145,20 @@ fn answer_of<'a>(
                 return cached.clone();
             }
             (Source::Wins(zone), None) => {
-                let servers = zone.wins.servers.iter().copied();
-                let found = workstation
-                    .and_then(|name| run.ask_wins(host, servers, name, &ScopeId::none()));
+                let mut servers = zone.wins.servers.iter().take(tries_in_time(zone.wins.timeout));
+                let found = workstation.and_then(|name| {
+                    servers.find_map(|&server| {
+                        run.ask_wins((host, PORT), server, name, &ScopeId::none())
+                    })
+                });
                 return DnsAnswer::of(found.unwrap_or_default(), 0);
             }
             (Source::Forwarders([]), None) if config.reaches_internet => {
                 return DnsAnswer::of(Vec::new(), 0);
             }
             (Source::Forwarders(forwarders), None) => {
-                for &forwarder in forwarders {
-                    path.asker = host;
+                for &forwarder in forwarders.iter().take(tries_in_time(FORWARDER_TIMEOUT)) {
+                    path.asker = (host, PORT);
                     if let Some(answer) = ask_server(forwarder, name, path, run)
                         && answer.is_final()
                     {
@@ -163,4 +170,9 @@ fn answer_of<'a>(
         }
     }
     DnsAnswer::failed()
+}
+
+/// Returns how many other servers a server can ask before its client gives up, if each takes `timeout`.
+fn tries_in_time(timeout: SimDuration) -> usize {
+    RECURSION_TIMEOUT.nanos().div_ceil(timeout.nanos()) as usize
 }

@@ -260,25 +260,13 @@ pub(crate) fn connects(client: HostId, address: Ipv4Addr, now: SimTime, world: &
 
 /// Returns `true` if WINS runs at `address`, and no fault stops all its packets from or to `client`.
 pub(crate) fn could_answer(address: Ipv4Addr, client: HostId, now: SimTime, world: &World) -> bool {
-    host_at(address, world).is_some_and(|server| world.host(server).wins().is_some())
-        && gets_requests(address, PORT, client, now, world)
-}
-
-/// Returns `true` if a host runs at `address`, and no fault stops all packets between its `port` and
-/// `client`.
-pub fn gets_requests(
-    address: Ipv4Addr,
-    port: u16,
-    client: HostId,
-    now: SimTime,
-    world: &World,
-) -> bool {
     let Some(interface) = world.net.interface_at(address) else { return false };
     let Some(server) = host_at(address, world) else { return false };
     let (subnet, ..) = world.net.interface(interface);
     let here = endpoint(client, world);
     let there = (subnet, ActorId(server.0));
-    world.host(server).is_running()
+    world.host(server).wins().is_some()
+        && world.host(server).is_running()
         && connects(client, address, now, world)
-        && !world.net.is_severed_on(Some(port), here, there, now)
+        && !world.net.is_severed_on(Some(PORT), here, there, now)
 }

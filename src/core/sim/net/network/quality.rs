@@ -1,9 +1,10 @@
 //! How well a request and its response get through the network, computed without sending a packet.
 
 use super::Network;
+use crate::net::messages::MessageEffect;
 use crate::net::round_trip::RoundTrip;
 use crate::net::rules::{Endpoint, PacketAttributes, RuleEffect, SideMembers};
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{ActorId, SimDuration, SimTime};
 
 impl Network {
     /// Returns the quality of the current routes between `client` and the port `port` of `server`.
@@ -33,6 +34,23 @@ impl Network {
             }
         }
         trip
+    }
+
+    /// Returns `true` if a rule keeps a broadcast to `port`, which `from` sends, from reaching `to`.
+    pub fn blocks_broadcast(&self, from: Endpoint, to: Endpoint, port: u16, now: SimTime) -> bool {
+        let packet =
+            PacketAttributes { port: Some((port, true)), ..PacketAttributes::joining(from, to) };
+        self.rules.blocking_rule(&packet, now).is_some()
+    }
+
+    /// Returns `true` if a rule keeps dropping, delaying or corrupting some messages from `from` to `to`.
+    pub fn may_spoil_messages(&self, from: ActorId, to: ActorId, now: SimTime) -> bool {
+        self.rules.may_select_messages()
+            && self.rules.effects(now).any(|effect| {
+                matches!(effect, RuleEffect::Messages(rule) if !rule.acts_once
+                    && rule.effect != MessageEffect::Duplicate
+                    && rule.ends.matches(from, Some(to)))
+            })
     }
 
     /// Returns the two sides of each partition that is active at `now`, in one direction or in both.

@@ -26,9 +26,9 @@ use winstorm_wire::{ScopeId, name_service};
 use zone::ttl_seconds;
 
 /// How long Windows waits for a forwarder's response (ForwardingTimeout).
-const FORWARDER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
+pub(crate) const FORWARDER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
 /// How long a server tries to resolve a name before it fails, as measured with BIND and Samba.
-const RECURSION_TIMEOUT: SimDuration = SimDuration::from_secs(10);
+pub(crate) const RECURSION_TIMEOUT: SimDuration = SimDuration::from_secs(10);
 /// The limit on an alias chain, which ends a loop of aliases.
 pub(crate) const ALIASES_LIMIT: Limit = Limit {
     max: 8,

@@ -72,8 +72,10 @@ impl Case<'_, '_> {
             let cause = reason(server, Event, "wins.burst-not-stored", summary);
             return self.report(cause.fix(setting, [false]));
         }
-        if self.ask(&Unreachable { until, ..self.unreachable(host, address, since) }, &consequence)
-        {
+        // The stop of the host has only ended the wait.
+        let last = if end == WaitEnd::CutShort { SimTime(until.0 - 1).max(since) } else { until };
+        let question = Unreachable { until: last, ..self.unreachable(host, address, since) };
+        if self.ask(&question, &consequence) {
             return true;
         }
         if self.was_cut_off_before(server, until) {

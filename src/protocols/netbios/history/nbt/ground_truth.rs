@@ -53,6 +53,8 @@ pub(crate) struct NameGroundTruth {
     past: SortedMap<u32, Vec<Ipv4Addr>>,
     /// The addresses that are assigned to names manually. Computed when first needed.
     manual: OnceCell<SortedSet<(NetbiosName, Ipv4Addr)>>,
+    /// The WINS proxy agents. Computed when first needed.
+    proxies: OnceCell<Vec<HostId>>,
 }
 
 impl NameGroundTruth {
@@ -79,6 +81,7 @@ impl NameGroundTruth {
             address,
             past: SortedMap::new(),
             manual: OnceCell::new(),
+            proxies: OnceCell::new(),
         }
     }
 
@@ -159,6 +162,18 @@ impl NameGroundTruth {
             all
         });
         all.contains(&(name, address))
+    }
+
+    /// Returns the hosts that may hold the name of `target`.
+    pub(super) fn possible_holders<'a>(&'a self, target: &'a LookupTarget) -> &'a [HostId] {
+        self.index_of(&target.name)
+            .map_or(target.host.as_slice(), |place| &self.named[place].1.hosts)
+    }
+
+    /// Returns the hosts that are WINS proxy agents.
+    pub(super) fn proxies(&self) -> &[HostId] {
+        let is_proxy = |&host: &HostId| self.plan.nbt_of(host).is_some_and(|nbt| nbt.profile.proxy);
+        self.proxies.get_or_init(|| self.plan.host_refs().filter(is_proxy).collect())
     }
 
     /// Returns the index of `name` in `named`, or `None` if the name belongs to a single host.

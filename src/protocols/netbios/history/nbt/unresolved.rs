@@ -194,7 +194,8 @@ impl UnresolvedNames {
             return false;
         };
         let FailedLookup { target, program, .. } = *lookup;
-        let mut dry_run = DryRun::new(client, target.host, run.now, run.world);
+        let owners = truth.possible_holders(&target);
+        let mut dry_run = DryRun::new(client, owners, truth.proxies(), run.now, run.world);
         // The right answer changes with the owner, even if a cache gives the same address as before.
         dry_run.depend_on_name(name);
         let found = match resolver_for(client, target, program, run.plan, run.world) {

@@ -40,6 +40,27 @@ impl NbtClient {
             .filter(|&server| self.with_tag_of(server, 0).next() == Some(server))
     }
 
+    /// Returns the servers that a program's query would try: one sequence or, with tags, one for each tag.
+    pub(crate) fn query_sequences(&self) -> Vec<Vec<Ipv4Addr>> {
+        let address = |server| self.server_address(server);
+        if self.has_tags() {
+            let of_tag = |first| self.with_tag_of(first, first).map(address).collect();
+            return self.first_of_each_tag().map(of_tag).collect();
+        }
+        let count = self.server_count();
+        vec![
+            (self.choice.current..count)
+                .chain(0..self.choice.current.min(count))
+                .map(address)
+                .collect(),
+        ]
+    }
+
+    /// Returns `true` if a negative response ends a sequence of [`NbtClient::query_sequences`].
+    pub(crate) fn stops_at_negative_response(&self) -> bool {
+        self.has_tags() || !self.config.profile.asks_next_on_negative
+    }
+
     /// Returns the server to use after `server` has failed to respond.
     pub(super) fn next_of_tag(&self, server: u8) -> Option<u8> {
         self.with_tag_of(server, server + 1).next()
