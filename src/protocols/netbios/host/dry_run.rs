@@ -155,8 +155,9 @@ impl<'a> DryRun<'a> {
 
     /// Returns what `host`, whose client is `nbt`, would get from its WINS servers.
     fn ask_servers(&mut self, host: HostId, nbt: &NbtClient, name: NetbiosName) -> Option<Found> {
-        if self.time_of(host) < nbt.servers_suspended_until() {
-            self.depend_on_timer(host, nbt.servers_suspended_until());
+        let resumes = nbt.queries_suspended_until();
+        if self.time_of(host) < resumes {
+            self.depend_on_timer(host, resumes);
             return None;
         }
         let config = nbt.config();

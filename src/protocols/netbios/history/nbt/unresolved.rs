@@ -146,9 +146,15 @@ impl UnresolvedNames {
     ) {
         let client = HostId(ended.lookup.client);
         let name = target.name;
-        let new = FailedLookup { target, program: ended.program, consulted: Vec::new() };
-        self.by_client.entry(client).or_default().entry(name).or_insert(new).program =
-            ended.program;
+        let program = ended.program;
+        let names = self.by_client.entry(client).or_default();
+        let is_unlucky = self.unlucky.get(&client).is_some_and(|names| names.contains(&name));
+        // A dry run has foreseen this failure, and is repeated anyway when something changes.
+        if !is_unlucky && names.get(&name).is_some_and(|known| known.program == program) {
+            return;
+        }
+        let new = FailedLookup { target, program, consulted: Vec::new() };
+        names.entry(name).or_insert(new).program = program;
         if !self.would_succeed(client, name, truth, run) {
             return;
         }

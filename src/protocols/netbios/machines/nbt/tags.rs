@@ -56,6 +56,15 @@ impl NbtClient {
         ]
     }
 
+    /// Returns the time from which a program's query would try all of [`NbtClient::query_sequences`].
+    pub(crate) fn queries_suspended_until(&self) -> SimTime {
+        if !self.has_tags() || !self.uses_servers() {
+            return self.servers_suspended_until();
+        }
+        let marks = self.pending.iter().flat_map(|pending| pending.dead_until.values());
+        marks.copied().max().unwrap_or(SimTime::ZERO)
+    }
+
     /// Returns `true` if a negative response ends a sequence of [`NbtClient::query_sequences`].
     pub(crate) fn stops_at_negative_response(&self) -> bool {
         self.has_tags() || !self.config.profile.asks_next_on_negative
