@@ -74,8 +74,10 @@ fn wins_would_answer_once_its_server_is_back() {
         fault = [{ at = '02:00', lasts = '5min', power_cut = 'wins' }]",
     ]);
     let wait = case.confirmed_wait();
+    assert!((240.0..300.0).contains(&wait), "{wait}");
     case.steps = "{ at = '02:50', shut_down = 'pc' }".into();
-    assert_eq!(value(&case.metrics(None)["loss.unresolved_time"]), wait);
+    let time = &case.metrics(None)["loss.unresolved_time"];
+    assert!(value(time) == wait && time["is_lower_bound"] != true, "{time}");
 }
 
 const WINS: &str = "host.wins = { on = 'head', wins = true }
