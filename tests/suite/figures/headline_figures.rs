@@ -328,6 +328,26 @@ fn why_blames_the_cut_and_not_the_evening_that_ended_the_wait() {
 }
 
 #[test]
+fn why_blames_the_outage_that_made_up_most_of_a_wait() {
+    let network = "title = 't'
+        duration = '12h'
+        subnet = { head = '10.1.0.0/24', shop = '10.2.0.0/24' }
+        link.line.joins = ['head', 'shop']
+        host.wins = { on = 'head', wins = true }
+        host.pc = { on = 'shop', boot = '02:10', nbt.servers = ['wins'] }
+        ";
+    for (outage, word) in [("power_cut = 'wins'", "power"), ("pause = 'wins'", "paused")] {
+        let faults = format!(
+            "fault = [{{ at = '2h', lasts = '4h', {outage} }},
+                {{ at = '3h', lasts = '1min', link_down = 'line' }}]"
+        );
+        let cause =
+            &why(network, &faults, &at_most("client.time_until_found", "5min"))["causes"][0];
+        assert!(cause["summary"].as_str().unwrap().contains(word), "{cause}");
+    }
+}
+
+#[test]
 fn why_lists_the_events_of_the_host_that_exceeded_a_limit() {
     let rest = "
         host.late = { on = 'lan', boot = '65min', nbt.servers = ['wa'] }

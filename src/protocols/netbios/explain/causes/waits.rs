@@ -10,6 +10,7 @@ use crate::keys::nbt::plan::NbtPlanExt;
 use crate::keys::servers::WinsPlanExt;
 use crate::machines::nbt::{NameState, NbtClient, Registrar};
 use crate::machines::wins::WinsProfile;
+use std::ops::Range;
 use winstorm_base::SimTime;
 use winstorm_scenario::Unreachable;
 use winstorm_scenario::metrics::CauseKind::Event;
@@ -51,6 +52,9 @@ impl Case<'_, '_> {
             clock(until)
         );
 
+        if let Some(outage) = self.main_outage(server, since..until) {
+            return self.was_out(server, outage, &consequence);
+        }
         let profile = &planned.profile;
         let patience = profile.server_timeout * u64::from(profile.server_tries);
         if let Some(name) = name
@@ -110,6 +114,16 @@ impl Case<'_, '_> {
         let consequence = format!("{who} started at {}, and cannot be found.", clock(since));
         self.was_cut_off_before(server, self.at)
             && self.was_out(server, since..self.at, &consequence)
+    }
+
+    /// Returns the part of `period` in which `server` was paused or had been stopped, if that is most of it.
+    fn main_outage(&self, server: HostId, period: Range<SimTime>) -> Option<Range<SimTime>> {
+        let availability = &self.past(server)?.availability;
+        let half = period.end.since(period.start) / 2;
+        let mut parts = availability.within(period).into_iter();
+        let (part, state) = parts.find(|(part, _)| part.end.since(part.start) > half)?;
+        let has_run = availability.before(part.end).0.start > SimTime::ZERO;
+        (has_run && matches!(state, Availability::Stopped | Availability::Paused)).then_some(part)
     }
 
     /// Returns `true` if `server` ran just before `end`, but no client could reach it.
