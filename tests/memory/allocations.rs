@@ -40,7 +40,7 @@ fn allocations_per_event_are_as_recorded() {
         ("idle cluster", shipped("cluster/quiet-day.toml", &[]), 1, 15),
         ("Monday morning", shipped("storms/monday-morning.toml", &[SMALL]), 1, 1510),
         ("storm", shipped("storms/million.toml", &[SMALL]), 1, 1050),
-        ("retirement", retirement(), 1, 1950),
+        ("retirement", retirement(), 1, 1650),
         ("failing links", lab::plan(&scaled::failing_links(100)), 1, 272),
         ("cluster groups", lab::plan(&scaled::cluster_groups(100)), 1, 10600),
         ("registry values", lab::plan(&scaled::registry_values(500)), 1, 5120),

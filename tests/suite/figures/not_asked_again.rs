@@ -15,11 +15,11 @@ link.line.joins = ['head', 'shop']
 ";
 const ZONE: &str =
     "host.dc = { on = 'head', profile = 'w2k3', dns_server.zones = [{ name = 'corp.example' }] }\n";
-const DNS: &str = "dns = { servers = ['dc'], domain = 'corp.example' }";
+const RESOLVER: &str = "dns = { servers = ['dc'], domain = 'corp.example' }";
 
 /// A scenario in which `pc` fails to look up `name` at [`ASKED`].
 struct Case {
-    /// The hosts and faults. `DNS` stands for the usual settings of a resolver.
+    /// The hosts and faults. `RESOLVER` stands for the usual settings of a resolver.
     text: String,
     name: &'static str,
     steps: String,
@@ -27,7 +27,11 @@ struct Case {
 
 impl Case {
     fn of(parts: &[&str]) -> Case {
-        Case { text: parts.concat().replace("DNS", DNS), name: "files", steps: String::new() }
+        Case {
+            text: parts.concat().replace("RESOLVER", RESOLVER),
+            name: "files",
+            steps: String::new(),
+        }
     }
 
     /// Returns the metrics of a run in which `pc` also asks at the time `again`.
@@ -63,15 +67,15 @@ fn value(metric: &Value) -> f64 {
     metric["max"].as_f64().or(metric["value"].as_f64()).unwrap_or_else(|| panic!("{metric}"))
 }
 
-const FILES: &str = "host.files = { on = 'head', profile = 'w2k3', boot = '5min', DNS }\n";
-const PC: &str = "host.pc = { on = 'shop', profile = 'w11', boot = '10min', DNS }\n";
+const FILES: &str = "host.files = { on = 'head', profile = 'w2k3', boot = '5min', RESOLVER }\n";
+const PC: &str = "host.pc = { on = 'shop', profile = 'w11', boot = '10min', RESOLVER }\n";
 
 #[test]
 fn wins_would_answer_once_its_server_is_back() {
     let mut case = Case::of(&[
         WINS,
-        "host.pc = { on = 'shop', boot = '1h', nbt.servers = ['wins'] }
-        fault = [{ at = '02:00', lasts = '5min', power_cut = 'wins' }]",
+        WINS_PC,
+        "fault = [{ at = '02:00', lasts = '5min', power_cut = 'wins' }]",
     ]);
     let wait = case.confirmed_wait();
     assert!((240.0..300.0).contains(&wait), "{wait}");
@@ -86,16 +90,76 @@ host.files = { on = 'head', boot = '5min', nbt.servers = ['wins'] }
 
 #[test]
 fn a_server_does_not_answer_while_a_fault_makes_it_slow_or_unreliable() {
-    let pc = "host.pc = { on = 'shop', boot = '1h', nbt.servers = ['wins'] }\n";
     for fault in [
         "delay = { on = 'line', by = '3s' }",
         "loss = { on = 'line', odds = '99%' }",
         "slow_host = { on = 'wins', factor = 5000 }",
         "drop_message = { kind = 'query' }",
+        "drop_message = { kind = 'positive response' }",
+        "delay_message = { kind = 'query', by = '6s' }",
     ] {
         let fault = format!("fault = [{{ at = '02:00', lasts = '30min', {fault} }}]");
-        assert_eq!(Case::of(&[WINS, pc, &fault]).confirmed_wait().round(), 1740.0, "{fault}");
+        assert_eq!(Case::of(&[WINS, WINS_PC, &fault]).confirmed_wait().round(), 1740.0, "{fault}");
     }
+}
+
+const WINS_PC: &str = "host.pc = { on = 'shop', boot = '1h', nbt.servers = ['wins'] }\n";
+
+#[test]
+fn a_fault_that_lookups_survive_does_not_prolong_the_wait() {
+    for (hosts, server) in [([WINS, WINS_PC, ""], "wins"), ([ZONE, FILES, PC], "dc")] {
+        let outage = format!("{{ at = '02:00', lasts = '5min', power_cut = '{server}' }}");
+        for fault in [
+            "drop_message = { kind = 'release' }",
+            "drop_message = { kind = 'negative response' }",
+            "drop_message = { kind = 'DNS negative response' }",
+            "delay_message = { by = '1s' }",
+            "delay = { on = 'line', by = '1s' }",
+        ] {
+            let faults = format!("fault = [{outage}, {{ at = '01:30', {fault} }}]");
+            let wait = Case::of(&[&hosts.concat(), &faults]).confirmed_wait();
+            assert!((240.0..400.0).contains(&wait), "{server}, {fault}: {wait}");
+        }
+    }
+}
+
+#[test]
+fn a_link_is_too_slow_only_if_the_client_gives_up_before_the_response() {
+    let forwarded = "host.cache = { on = 'shop', profile = 'w2k3', dns_server.forwarders = ['dc'] }
+        host.pc = { on = 'shop', profile = 'w2k', dns = { servers = ['cache'], domain = 'corp.example' } }\n";
+    for (hosts, server, slow, too_slow) in [
+        ([WINS, WINS_PC, ""], "wins", "2s", "3s"),
+        ([ZONE, FILES, PC], "dc", "3s", "10s"),
+        ([ZONE, FILES, forwarded], "dc", "1s", "2s"),
+    ] {
+        let case = |delay| {
+            let fault =
+                format!("fault = [{{ at = '02:00', lasts = '5min', power_cut = '{server}' }}]");
+            Case::of(&[&format!("link.line.delay = '{delay}'\n"), &hosts.concat(), &fault])
+        };
+        let wait = case(slow).confirmed_wait();
+        assert!((240.0..400.0).contains(&wait), "{server}, {slow}: {wait}");
+        assert_eq!(
+            value(&case(too_slow).metrics(None)["name.still_unresolved"]),
+            1.0,
+            "{too_slow}"
+        );
+        assert_eq!(
+            value(&case(too_slow).metrics(Some(18_000.0))["lookup.failed"]),
+            2.0,
+            "{too_slow}"
+        );
+    }
+}
+
+#[test]
+fn a_lookup_that_lost_its_packets_by_chance_leaves_no_client_failing() {
+    let lossy = "link.line.loss = '25%'
+        host.'till-{1..200}' = { on = 'shop', boot = '1h', nbt.servers = ['wins'] }";
+    let steps = "{ at = '3h', lookup = { on = 'till-*', name = 'files' } }".into();
+    let metrics = Case { steps, ..Case::of(&[WINS, WINS_PC, lossy]) }.metrics(None);
+    assert!(value(&metrics["lookup.failed"]) > 5.0);
+    assert_eq!(value(&metrics["name.still_unresolved"]), 0.0);
 }
 
 #[test]
@@ -170,7 +234,7 @@ fn a_negative_answer_lasts_as_long_as_a_forwarder_caches_it() {
 #[test]
 fn dns_would_answer_once_the_update_has_reached_the_clients_server() {
     let replica = ZONE.replace("dc = { on = 'head'", "dc-2 = { on = 'shop'");
-    let hosts = "host.files = { on = 'head', profile = 'w2k3', boot = '110min', DNS }
+    let hosts = "host.files = { on = 'head', profile = 'w2k3', boot = '110min', RESOLVER }
         host.pc = { on = 'shop', profile = 'w11', dns = { servers = ['dc-2'], domain = 'corp.example' } }
         fault = [{ at = '100min', lasts = '2h', link_down = 'line' }]";
     assert!(Case::of(&[ZONE, &replica, hosts]).confirmed_wait() > 5900.0);
@@ -179,7 +243,7 @@ fn dns_would_answer_once_the_update_has_reached_the_clients_server() {
 #[test]
 fn an_alias_would_answer_once_its_target_has_registered() {
     let zone = ZONE.replace("example' }", "example', records.erp = 'files' }");
-    let hosts = "host.files = { on = 'head', profile = 'w2k3', boot = '110min', DNS }
+    let hosts = "host.files = { on = 'head', profile = 'w2k3', boot = '110min', RESOLVER }
         fault = [{ at = '100min', lasts = '2h', partition = [['files'], ['dc']] }]";
     let case = Case { name: "ERP#20", ..Case::of(&[&zone, PC, hosts]) };
     assert!(case.confirmed_wait() > 5900.0);

@@ -20,7 +20,7 @@ metrics! {
         "s", Less, has_lookups, Cost,
         "The time for which the lookups of a client were slow or failed, summed over all clients. \
          A period lasts from the start of a failed lookup until the client's next answered lookup \
-         of any name or, if it never asks again, until a lookup would have succeeded. A \
+         of any name or, if it never asks again, until nine lookups in ten would have succeeded. A \
          lookup that was answered after more than 1 s counts with its whole duration. Overlapping \
          periods of one client count once.";
     STALE_ANSWERS = "loss.stale_answers", "Stale or wrong answers", "answers", Less, has_lookups,

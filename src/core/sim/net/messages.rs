@@ -3,7 +3,7 @@
 //! Such a rule sees each packet once, when its sender puts it on a subnet. It does not see packets
 //! that a host sends to itself, or that have no route or no receiver on the sender's own subnet.
 
-use super::packet::PacketHeader;
+use super::packet::{PacketHeader, PacketView};
 use std::fmt;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimDuration, SortedSet};
@@ -56,6 +56,17 @@ impl MessageEnds {
 }
 
 impl MessageRule {
+    /// Returns `true` if `message` has the ends and the content that the rule requires.
+    pub(super) fn selects(
+        &self,
+        sender: ActorId,
+        receiver: Option<ActorId>,
+        message: PacketView<'_>,
+    ) -> bool {
+        self.ends.matches(sender, receiver)
+            && self.content.as_ref().is_none_or(|test| test(&message.header, message.payload))
+    }
+
     /// Returns `true` if the rule drops every message between its ends until it expires.
     pub(super) fn drops_everything(&self) -> bool {
         self.effect == MessageEffect::Drop && self.content.is_none() && !self.acts_once

@@ -9,11 +9,21 @@ pub struct RoundTrip {
     pub delivered_ppm: u32,
     /// Whether packets are lost in bursts, so that a retransmission tends to be lost too.
     pub has_bursts: bool,
+    /// The longest time of the round trip without faults and queues.
+    pub normal_delay: SimDuration,
     /// The most that faults add to the time of the round trip.
     pub added_delay: SimDuration,
 }
 
 impl RoundTrip {
+    /// A round trip that takes no time and always succeeds.
+    pub const PERFECT: RoundTrip = RoundTrip {
+        delivered_ppm: 1_000_000,
+        has_bursts: false,
+        normal_delay: SimDuration::ZERO,
+        added_delay: SimDuration::ZERO,
+    };
+
     /// Accounts for a place on the way that loses a packet with the probability `odds`.
     pub(super) fn lose(&mut self, odds: Odds) {
         let passing = u64::from(odds.denominator.saturating_sub(odds.numerator));

@@ -401,7 +401,7 @@ impl Rules {
     pub(super) fn apply_to_message(
         &mut self,
         (sender, receiver): (ActorId, Option<ActorId>),
-        PacketView { header, payload }: PacketView<'_>,
+        message @ PacketView { payload, .. }: PacketView<'_>,
         now: SimTime,
         fate: &mut PacketFate,
     ) -> Vec<usize> {
@@ -412,8 +412,7 @@ impl Rules {
                 unreachable!("rule {i} is misfiled")
             };
             if !(rule.begin..rule.end).contains(&now)
-                || !messages.ends.matches(sender, receiver)
-                || messages.content.as_ref().is_some_and(|test| !test(&header, payload))
+                || !messages.selects(sender, receiver, message)
             {
                 continue;
             }

@@ -2,19 +2,27 @@
 
 use super::client::ResolverService;
 use super::server::DnsService;
-use crate::machines::client::{CallerKind, Resolver, ResolverInput, ResolverOutput};
+use crate::machines::client::{CallerKind, ResolverInput, ResolverOutput};
 use crate::machines::message::{DnsAnswer, DnsBody, DnsMessage};
 use crate::machines::name::DnsName;
 use crate::machines::ports::{CLIENT_PORT, PORT};
-use crate::machines::server::{
-    ALIASES_LIMIT, DnsServer, FORWARDER_TIMEOUT, RECURSION_TIMEOUT, Source,
-};
+use crate::machines::server::{ALIASES_LIMIT, DnsServer, Source};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Now, Outbox, SimDuration};
-use winstorm_netbios::host::dry_run::{Asker, DryRun, Found};
+use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime};
+use winstorm_netbios::host::dry_run::{Asker, DryRun, Found, Route};
 use winstorm_sim::{HostId, Service};
 use winstorm_wire::name_calls::LookupOutcome;
 use winstorm_wire::{NetbiosName, ScopeId};
+
+/// An answer, and the time from the query until it arrives.
+type TimedAnswer = (DnsAnswer, SimDuration);
+
+/// A response on its way to the resolver.
+struct Response {
+    arrives: SimTime,
+    from: SocketAddrV4,
+    message: DnsMessage,
+}
 
 /// Returns what a lookup of `name` by the program `caller` would find.
 pub(super) fn resolve(
@@ -29,29 +37,35 @@ pub(super) fn resolve(
     run.depend_on_timer(run.client, expires);
 
     let mut out = Outbox::default();
-    resolver.handle(ResolverInput::Resolve { request: 0, name, caller }, now, &mut out);
+    let mut sent = Outbox::default();
+    let mut under_way: Vec<Response> = Vec::new();
+    let mut asked = Vec::new();
+    resolver.on_deadline(now, &mut out);
     loop {
         if out.items.is_empty() {
             now.time = resolver.next_deadline()?;
-            resolver.on_deadline(now, &mut out);
+            if let Some(response) = under_way.pop_if(|next| next.arrives <= now.time) {
+                now.time = response.arrives;
+                resolver.on_response(response.from, response.message, now.time, &mut out);
+            } else {
+                resolver.on_deadline(now, &mut out);
+            }
         }
-        let sent = std::mem::take(&mut out);
+        std::mem::swap(&mut sent, &mut out);
+        out.clear();
         for output in &sent.items {
-            match *output {
+            let (query, response) = match *output {
                 ResolverOutput::Send { to, bytes, .. } => {
                     let query = DnsMessage::decode(sent.bytes(bytes))?;
-                    let mut path = Path { asker: (run.client, CLIENT_PORT), hops: Vec::new() };
-                    if let Some(answer) = ask_server(*to.ip(), &query.name, &mut path, run) {
-                        deliver(to, query, answer, &mut resolver, now, &mut out);
-                    }
+                    asked.clear();
+                    let asker = (run.client, CLIENT_PORT);
+                    let answer = ask_server(asker, *to.ip(), &query.name, &mut asked, run);
+                    (query, answer.map(|answer| (to, answer)))
                 }
                 ResolverOutput::Multicast { port, bytes } => {
                     let query = DnsMessage::decode(sent.bytes(bytes))?;
-                    if let Some(addresses) = ask_on_link(port, &query.name, run) {
-                        let from = SocketAddrV4::new(*addresses.first()?, port);
-                        let answer = DnsAnswer::of(addresses, 0);
-                        deliver(from, query, answer, &mut resolver, now, &mut out);
-                    }
+                    let response = ask_on_link(port, &query.name, run);
+                    (query, response)
                 }
                 ResolverOutput::AskNetbios { request, name, sources } => {
                     let found = run.ask_netbt(name, sources);
@@ -59,68 +73,79 @@ pub(super) fn resolve(
                         found.unwrap_or((Vec::new(), LookupOutcome::DnsNotAsked));
                     let input = ResolverInput::Netbios { request, addresses: &addresses, outcome };
                     resolver.handle(input, now, &mut out);
+                    continue;
                 }
                 ResolverOutput::Resolved { ref addresses, way, .. } => {
                     return (!addresses.is_empty()).then(|| (addresses.clone(), way));
                 }
-                ResolverOutput::Progress { .. } | ResolverOutput::HostRecordFailed(_) => {}
+                ResolverOutput::Progress { .. } | ResolverOutput::HostRecordFailed(_) => continue,
+            };
+            if let Some((from, (answer, takes))) = response {
+                let arrives = now.time + takes;
+                let message = DnsMessage { body: DnsBody::Answer(answer), ..query };
+                // The next to arrive is the last.
+                let index = under_way.partition_point(|other| other.arrives > arrives);
+                under_way.insert(index, Response { arrives, from, message });
             }
         }
     }
 }
 
-/// Passes the `answer` to `query` to the resolver.
-fn deliver(
-    from: SocketAddrV4,
-    query: DnsMessage,
-    answer: DnsAnswer,
-    resolver: &mut Resolver,
-    now: Now,
-    out: &mut Outbox<ResolverOutput>,
-) {
-    let bytes = &DnsMessage { body: DnsBody::Answer(answer), ..query }.encode(from.port() != PORT);
-    resolver.handle(ResolverInput::Datagram { from, port: CLIENT_PORT, bytes }, now, out);
-}
-
-/// Returns the addresses with which the owner would answer an LLMNR or mDNS query for `name`.
-fn ask_on_link(port: u16, name: &DnsName, run: &mut DryRun<'_>) -> Option<Vec<Ipv4Addr>> {
+/// Returns the sender and the content of the owner's response to an LLMNR or mDNS query for `name`.
+fn ask_on_link(
+    port: u16,
+    name: &DnsName,
+    run: &mut DryRun<'_>,
+) -> Option<(SocketAddrV4, TimedAnswer)> {
     let DryRun { world, owners, .. } = *run;
     for &owner in owners {
         if let Some(ResolverService { machine, .. }) = world.host(owner).service()
             && machine.names_on_link().any(|(own_port, own)| own_port == port && own == *name)
         {
             run.depend_on_name(name.workstation_name(machine.state.config.code_page)?);
-            if run.address_on_link(owner, CLIENT_PORT, port).is_some() {
-                return Some(machine.state.addresses.clone());
+            if let Some(route) = run.route_on_link(owner, CLIENT_PORT, port) {
+                let addresses = &machine.state.addresses;
+                let answer = DnsAnswer::of(addresses.clone(), 0);
+                let takes = exchange(&route, name, &answer, run)?;
+                return Some((SocketAddrV4::new(*addresses.first()?, port), (answer, takes)));
             }
         }
     }
     None
 }
 
-/// The way that a query has taken through the servers.
-struct Path {
-    /// The host that has sent the query to the current server.
-    asker: Asker,
-    /// The servers that have been asked, each with the name. None is asked again, which ends a loop.
-    hops: Vec<(HostId, DnsName)>,
+/// Returns the time that a query for `name` and its `answer` take on `route`, if both arrive.
+fn exchange(
+    route: &Route,
+    name: &DnsName,
+    answer: &DnsAnswer,
+    run: &mut DryRun<'_>,
+) -> Option<SimDuration> {
+    let encode = |body| DnsMessage { id: 0, name: name.clone(), body }.encode(false);
+    run.exchange(route, || [DnsBody::Query, DnsBody::Answer(answer.clone())].map(encode))
 }
 
-/// Returns the response of the DNS server at `address` to a query for `name`, if it would give one.
+/// Returns the response of the DNS server at `address` to a query for `name`, if `asker` would get one.
+///
+/// `asked` has the servers that the query has passed, each with the name. None is asked again, which ends a
+/// loop.
 fn ask_server(
+    asker: Asker,
     address: Ipv4Addr,
     name: &DnsName,
-    path: &mut Path,
+    asked: &mut Vec<(HostId, DnsName)>,
     run: &mut DryRun<'_>,
-) -> Option<DnsAnswer> {
-    let host = run.reached_at(path.asker, address, PORT)?;
-    let service = run.world.host(host).service::<DnsService>()?;
-    let hop = (host, name.clone());
-    if !service.listens_on(PORT) || path.hops.contains(&hop) {
+) -> Option<TimedAnswer> {
+    let route = run.route(asker, SocketAddrV4::new(address, PORT))?;
+    let service = run.world.host(route.responder).service::<DnsService>()?;
+    let hop = (route.responder, name.clone());
+    if !service.listens_on(PORT) || asked.contains(&hop) {
         return None;
     }
-    path.hops.push(hop);
-    Some(answer_of(host, &service.machine, name, path, run))
+    asked.push(hop);
+    let (answer, works) = answer_of(route.responder, &service.machine, name, asked, run);
+    let travels = exchange(&route, name, &answer, run)?;
+    Some((answer, works + travels))
 }
 
 /// Returns the answer that `server`, which runs on `host`, would give for `name`.
@@ -128,51 +153,55 @@ fn answer_of<'a>(
     host: HostId,
     server: &'a DnsServer,
     mut name: &'a DnsName,
-    path: &mut Path,
+    asked: &mut Vec<(HostId, DnsName)>,
     run: &mut DryRun<'_>,
-) -> DnsAnswer {
+) -> TimedAnswer {
     let config = &server.config;
+    let asker = (host, PORT);
+    let mut waited = SimDuration::ZERO;
     for aliases in 0..=ALIASES_LIMIT.max {
         let workstation = name.workstation_name(config.code_page);
         if let Some(workstation) = workstation {
             run.depend_on_name(workstation);
         }
         match (config.find(name, aliases > 0), server.cache.entry(name, run.time_of(host))) {
-            (Source::Local(answer), _) => return answer,
+            (Source::Local(answer), _) => return (answer, waited),
             (Source::Alias(to), _) => name = to,
             (_, Some((expires, cached))) => {
                 run.depend_on_timer(host, *expires);
-                return cached.clone();
+                return (cached.clone(), waited);
             }
             (Source::Wins(zone), None) => {
-                let mut servers = zone.wins.servers.iter().take(tries_in_time(zone.wins.timeout));
-                let found = workstation.and_then(|name| {
-                    servers.find_map(|&server| {
-                        run.ask_wins((host, PORT), server, name, &ScopeId::none())
-                    })
-                });
-                return DnsAnswer::of(found.unwrap_or_default(), 0);
+                let Some(name) = workstation else { return (DnsAnswer::of(Vec::new(), 0), waited) };
+                let timeout = zone.wins.timeout;
+                for &wins in &zone.wins.servers {
+                    match run.ask_wins(asker, wins, (name, &ScopeId::none()), timeout) {
+                        Some(found) => {
+                            return (DnsAnswer::of(found.addresses, 0), waited + found.takes);
+                        }
+                        None => waited += timeout,
+                    }
+                }
+                return (DnsAnswer::of(Vec::new(), 0), waited);
             }
             (Source::Forwarders([]), None) if config.reaches_internet => {
-                return DnsAnswer::of(Vec::new(), 0);
+                return (DnsAnswer::of(Vec::new(), 0), waited);
             }
             (Source::Forwarders(forwarders), None) => {
-                for &forwarder in forwarders.iter().take(tries_in_time(FORWARDER_TIMEOUT)) {
-                    path.asker = (host, PORT);
-                    if let Some(answer) = ask_server(forwarder, name, path, run)
-                        && answer.is_final()
-                    {
-                        return answer;
+                let timeout = server.forwarder_timeout(forwarders.len());
+                for &forwarder in forwarders {
+                    let response = ask_server(asker, forwarder, name, asked, run);
+                    match response.filter(|&(_, takes)| takes <= timeout) {
+                        Some((answer, takes)) if answer.is_final() => {
+                            return (answer, waited + takes);
+                        }
+                        Some((_, takes)) => waited += takes,
+                        None => waited += timeout,
                     }
                 }
                 break;
             }
         }
     }
-    DnsAnswer::failed()
-}
-
-/// Returns how many other servers a server can ask before its client gives up, if each takes `timeout`.
-fn tries_in_time(timeout: SimDuration) -> usize {
-    RECURSION_TIMEOUT.nanos().div_ceil(timeout.nanos()) as usize
+    (DnsAnswer::failed(), waited)
 }

@@ -1,34 +1,31 @@
 //! How well a request and its response get through the network, computed without sending a packet.
 
-use super::Network;
+use super::{Medium, Network};
 use crate::net::messages::MessageEffect;
+use crate::net::packet::PacketView;
 use crate::net::round_trip::RoundTrip;
 use crate::net::rules::{Endpoint, PacketAttributes, RuleEffect, SideMembers};
-use winstorm_base::{ActorId, SimDuration, SimTime};
+use winstorm_base::{ActorId, SimTime};
 
 impl Network {
-    /// Returns the quality of the current routes between `client` and the port `port` of `server`.
-    /// Without a port, filters for certain ports are ignored. So is the state of the hosts and their
-    /// interfaces, and no counter is updated.
+    /// Returns the quality of the current routes between `client` and `server`, for a request to `port` and
+    /// a response to `client_port`. Without a port, filters for certain ports are ignored. So is the state
+    /// of the hosts and their interfaces, and no counter is updated.
     pub fn round_trip(
         &self,
-        client: Endpoint,
-        server: Endpoint,
-        port: Option<u16>,
+        (client, client_port): (Endpoint, Option<u16>),
+        (server, port): (Endpoint, Option<u16>),
         now: SimTime,
     ) -> RoundTrip {
-        let mut trip = RoundTrip {
-            delivered_ppm: 1_000_000,
-            has_bursts: false,
-            added_delay: SimDuration::ZERO,
-        };
-        for (from, to, port) in [(client, server, port), (server, client, None)] {
-            let Some(route) = self.route(from.0, to.0) else {
+        let mut trip = RoundTrip::PERFECT;
+        for (from, to, port) in [(client, server, port), (server, client, client_port)] {
+            let Some(route) = self.route_indices(from.0, to.0) else {
                 return RoundTrip { delivered_ppm: 0, ..trip };
             };
             for medium in route {
-                let place = medium.place;
-                trip.lose(medium.config.loss);
+                let Medium { place, ref config, .. } = self.media[medium];
+                trip.lose(config.loss);
+                trip.normal_delay += config.delay.1 + config.jitter;
                 let packet = PacketAttributes { place, ..PacketAttributes::joining(from, to) };
                 self.rules.degrade(&mut trip, &packet, port, now);
             }
@@ -43,14 +40,32 @@ impl Network {
         self.rules.blocking_rule(&packet, now).is_some()
     }
 
-    /// Returns `true` if a rule keeps dropping, delaying or corrupting some messages from `from` to `to`.
-    pub fn may_spoil_messages(&self, from: ActorId, to: ActorId, now: SimTime) -> bool {
+    /// Returns `false` if [`Network::degrade_by_message`] would change nothing.
+    pub fn may_select_messages(&self) -> bool {
         self.rules.may_select_messages()
-            && self.rules.effects(now).any(|effect| {
-                matches!(effect, RuleEffect::Messages(rule) if !rule.acts_once
-                    && rule.effect != MessageEffect::Duplicate
-                    && rule.ends.matches(from, Some(to)))
-            })
+    }
+
+    /// Adds to `trip` what the active message rules would do to each repetition of `message`. `receiver` is
+    /// `None` for a broadcast.
+    pub fn degrade_by_message(
+        &self,
+        trip: &mut RoundTrip,
+        (sender, receiver): (ActorId, Option<ActorId>),
+        message: PacketView<'_>,
+        now: SimTime,
+    ) {
+        for effect in self.rules.effects(now) {
+            if let RuleEffect::Messages(rule) = effect
+                && !rule.acts_once
+                && rule.selects(sender, receiver, message)
+            {
+                match rule.effect {
+                    MessageEffect::Drop | MessageEffect::FlipBit => trip.delivered_ppm = 0,
+                    MessageEffect::Delay(_, most) => trip.added_delay += most,
+                    MessageEffect::Duplicate => {}
+                }
+            }
+        }
     }
 
     /// Returns the two sides of each partition that is active at `now`, in one direction or in both.

@@ -369,7 +369,7 @@ impl<'a> Survey<'a> {
         if !self.world.net.is_reachable_without_faults(subnet, to.subnet) {
             return Path::NoRoute;
         }
-        let trip = self.world.net.round_trip(from, to.endpoint(), port, self.now);
+        let trip = self.world.net.round_trip((from, None), (to.endpoint(), port), self.now);
         if trip.delivered_ppm < USABLE_PPM {
             Path::Cut
         } else if trip.delivered_ppm < CLEAR_PPM

@@ -69,8 +69,8 @@ impl Resolver {
         llmnr.into_iter().chain(mdns)
     }
 
-    /// Returns an idle copy that has only the cached answers which concern a lookup of `name` by `caller`,
-    /// and the time at which the first of them expires.
+    /// Returns a copy whose only work is a lookup of `name` by `caller`, which is due at once, and the time at
+    /// which the first of the cached answers expires that concern the lookup.
     #[cfg(feature = "simulator")]
     pub(crate) fn copy_for_lookup(
         &self,
@@ -78,20 +78,31 @@ impl Resolver {
         caller: CallerKind,
         now: SimTime,
     ) -> (Resolver, SimTime) {
-        let mut state = self.state.without_caches();
-        let mut first_expiry = SimTime::MAX;
-        for candidate in &NameSearch::new(0, name, caller, &state, now).candidates {
+        let search = NameSearch::new(0, name, caller, &self.state, now);
+        let mut state = self.state.for_running_search();
+        let in_smb_cache = self.state.smb_cache.get(&name, now);
+        let mut first_expiry = in_smb_cache.map_or(SimTime::MAX, |entry| entry.expires);
+        for candidate in &search.candidates {
             if let Some((expires, answer)) = self.state.cache.entry(candidate, now) {
                 state.cache.insert(candidate.clone(), *expires, answer.clone());
                 first_expiry = first_expiry.min(*expires);
             }
         }
-        if let Some(entry) = self.state.smb_cache.get(&name, now) {
-            state.smb_cache.0.insert(name, entry.clone());
-            first_expiry = first_expiry.min(entry.expires);
-        }
-        let (searches, update, virtual_names) = Default::default();
-        (Resolver { state, searches, update, virtual_names }, first_expiry)
+        let (update, virtual_names) = Default::default();
+        (Resolver { state, searches: vec![search], update, virtual_names }, first_expiry)
+    }
+
+    /// Handles the response to a query as if it had arrived in a datagram.
+    #[cfg(feature = "simulator")]
+    pub(crate) fn on_response(
+        &mut self,
+        from: SocketAddrV4,
+        response: DnsMessage,
+        now: SimTime,
+        out: &mut ResolverOutbox,
+    ) {
+        self.on_message(from, CLIENT_PORT, response, now, out);
+        self.advance(now, out);
     }
 
     /// Prefetches the state that a lookup needs. Affects only performance.
@@ -153,15 +164,14 @@ impl Resolver {
         self.virtual_names.push(VirtualName { record, update });
     }
 
-    fn on_datagram(
+    fn on_message(
         &mut self,
         from: SocketAddrV4,
         port: u16,
-        bytes: &[u8],
+        DnsMessage { id, name, body }: DnsMessage,
         now: SimTime,
         out: &mut ResolverOutbox,
     ) {
-        let Some(DnsMessage { id, name, body }) = DnsMessage::decode(bytes) else { return };
         match (port, body) {
             (CLIENT_PORT, DnsBody::Answer(answer)) => {
                 let cx = &mut SearchContext { state: &mut self.state, now, out };
@@ -236,7 +246,9 @@ impl Machine for Resolver {
                 }
             }
             ResolverInput::Datagram { from, port, bytes } => {
-                self.on_datagram(from, port, bytes, now.time, out)
+                if let Some(message) = DnsMessage::decode(bytes) {
+                    self.on_message(from, port, message, now.time, out);
+                }
             }
             ResolverInput::Flush => {
                 state.cache = AnswerCache::default();

@@ -48,15 +48,17 @@ impl ResolverState {
         }
     }
 
-    /// Returns a copy with empty caches, which draws no random numbers.
-    pub(super) fn without_caches(&self) -> ResolverState {
+    /// Returns a copy with only what a lookup needs once it has been created. The caches are empty, and no
+    /// random numbers are drawn.
+    #[cfg(feature = "simulator")]
+    pub(super) fn for_running_search(&self) -> ResolverState {
         ResolverState {
             config: self.config.clone(),
-            name: self.name.clone(),
-            addresses: self.addresses.clone(),
+            name: None,
+            addresses: Vec::new(),
             leased_servers: self.leased_servers.clone(),
-            leased_domain: self.leased_domain.clone(),
-            suffixes: self.suffixes.clone(),
+            leased_domain: None,
+            suffixes: Vec::new(),
             cache: AnswerCache::default(),
             smb_cache: SmbCache::default(),
             rng: None,

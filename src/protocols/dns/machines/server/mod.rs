@@ -26,9 +26,9 @@ use winstorm_wire::{ScopeId, name_service};
 use zone::ttl_seconds;
 
 /// How long Windows waits for a forwarder's response (ForwardingTimeout).
-pub(crate) const FORWARDER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
+const FORWARDER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
 /// How long a server tries to resolve a name before it fails, as measured with BIND and Samba.
-pub(crate) const RECURSION_TIMEOUT: SimDuration = SimDuration::from_secs(10);
+const RECURSION_TIMEOUT: SimDuration = SimDuration::from_secs(10);
 /// The limit on an alias chain, which ends a loop of aliases.
 pub(crate) const ALIASES_LIMIT: Limit = Limit {
     max: 8,
@@ -150,10 +150,7 @@ impl DnsServer {
             }
             Source::Forwarders(all) => {
                 let servers = eligible_forwarders(all, &client);
-                let timeout = match (self.config.software, servers.len() as u64) {
-                    (DnsSoftware::Windows, 1..) => FORWARDER_TIMEOUT,
-                    (_, count) => RECURSION_TIMEOUT / count.max(1),
-                };
+                let timeout = self.forwarder_timeout(servers.len());
                 (UpstreamKind::Forward(DnsBody::Query), servers, timeout)
             }
         };
@@ -167,6 +164,14 @@ impl DnsServer {
                 let waiting = vec![client];
                 self.start(Upstream { name, kind, servers, timeout, due: now, waiting }, now, out);
             }
+        }
+    }
+
+    /// Returns how long the server waits for each of `count` forwarders to answer a query.
+    pub(crate) fn forwarder_timeout(&self, count: usize) -> SimDuration {
+        match (self.config.software, count as u64) {
+            (DnsSoftware::Windows, 1..) => FORWARDER_TIMEOUT,
+            (_, count) => RECURSION_TIMEOUT / count.max(1),
         }
     }
 

@@ -189,6 +189,6 @@ impl<'a> LiveServer<'a> {
             (subnet, host)
         });
         world.net.can_deliver(self.adapter, peer.adapter, now)
-            && world.net.round_trip(here, there, Some(PORT), now).delivered_ppm > 0
+            && world.net.round_trip((here, None), (there, Some(PORT)), now).delivered_ppm > 0
     }
 }

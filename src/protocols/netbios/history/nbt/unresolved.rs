@@ -27,9 +27,9 @@ pub(super) struct UnresolvedNames {
     by_client: SortedMap<HostId, SortedMap<NetbiosName, FailedLookup>>,
     /// The same pairs, each after a name that its latest dry run has consulted.
     by_consulted: SortedSet<(NetbiosName, HostId, NetbiosName)>,
-    /// The names that each client failed to resolve although it should have, as through packet loss. Its
-    /// next answer from a server shows that this is over.
-    unlucky: SortedMap<HostId, SortedSet<NetbiosName>>,
+    /// The names that each client failed to resolve for a cause that a dry run does not see, such as a full
+    /// queue on a link. Its next answer from a server shows that this is over.
+    unexplained: SortedMap<HostId, SortedSet<NetbiosName>>,
     /// The pairs that may succeed once a timer has expired, by its expiry.
     timers: SortedSet<(SimTime, HostId, NetbiosName)>,
     /// The names that have recently changed while some lookup was under way, in order of time.
@@ -45,6 +45,15 @@ struct FailedLookup {
     program: CallerKind,
     /// The names that the latest dry run has consulted.
     consulted: Vec<NetbiosName>,
+}
+
+/// The result of a dry run.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Forecast {
+    Failure,
+    /// The lookup succeeds unless too many of its packets happen to be lost.
+    LikelySuccess,
+    Success,
 }
 
 impl UnresolvedNames {
@@ -66,7 +75,7 @@ impl UnresolvedNames {
         }
         self.remove(client, target.name);
         if matches!(ended.method, LookupOutcome::Wins | LookupOutcome::Dns) {
-            for name in self.unlucky.remove(&client).into_iter().flatten() {
+            for name in self.unexplained.remove(&client).into_iter().flatten() {
                 self.check(client, name, run.now, truth, run);
             }
         }
@@ -148,21 +157,25 @@ impl UnresolvedNames {
         let name = target.name;
         let program = ended.program;
         let names = self.by_client.entry(client).or_default();
-        let is_unlucky = self.unlucky.get(&client).is_some_and(|names| names.contains(&name));
+        let is_unexplained =
+            self.unexplained.get(&client).is_some_and(|names| names.contains(&name));
         // A dry run has foreseen this failure, and is repeated anyway when something changes.
-        if !is_unlucky && names.get(&name).is_some_and(|known| known.program == program) {
+        if !is_unexplained && names.get(&name).is_some_and(|known| known.program == program) {
             return;
         }
         let new = FailedLookup { target, program, consulted: Vec::new() };
         names.entry(name).or_insert(new).program = program;
-        if !self.would_succeed(client, name, truth, run) {
+        let forecast = self.forecast(client, name, truth, run);
+        if forecast == Forecast::Failure {
             return;
         }
-        if self.has_changed(&self.by_client[&client][&name].consulted, ended.lookup.started) {
+        if forecast == Forecast::LikelySuccess
+            || self.has_changed(&self.by_client[&client][&name].consulted, ended.lookup.started)
+        {
             self.remove(client, name);
             run.name_regained(client, name, run.now);
         } else {
-            self.unlucky.entry(client).or_default().insert(name);
+            self.unexplained.entry(client).or_default().insert(name);
         }
     }
 
@@ -181,23 +194,23 @@ impl UnresolvedNames {
         truth: &NameGroundTruth,
         run: &mut Recording<'_>,
     ) {
-        if self.would_succeed(client, name, truth, run) {
+        if self.forecast(client, name, truth, run) != Forecast::Failure {
             self.remove(client, name);
             run.name_regained(client, name, since);
         }
     }
 
-    /// Returns `true` if `client` lacks `name`, and a dry run finds it. Notes what the result depends on.
-    fn would_succeed(
+    /// Makes a dry run if `client` runs and lacks `name`, and notes what the result depends on.
+    fn forecast(
         &mut self,
         client: HostId,
         name: NetbiosName,
         truth: &NameGroundTruth,
         run: &mut Recording<'_>,
-    ) -> bool {
+    ) -> Forecast {
         let lookup = self.by_client.get_mut(&client).and_then(|names| names.get_mut(&name));
         let Some(lookup) = lookup.filter(|_| run.world.host(client).is_running()) else {
-            return false;
+            return Forecast::Failure;
         };
         let FailedLookup { target, program, .. } = *lookup;
         let owners = truth.possible_holders(&target);
@@ -219,11 +232,14 @@ impl UnresolvedNames {
             truth.classify(client, &target, &found, method, run.now, run.world)
                 == LookupResult::Right
         });
-        if !succeeds && dry_run.expires <= SimTime::ZERO + run.plan.duration {
+        if succeeds {
+            return if dry_run.is_lossy { Forecast::LikelySuccess } else { Forecast::Success };
+        }
+        if dry_run.expires <= SimTime::ZERO + run.plan.duration {
             self.timers.insert((dry_run.expires, client, name));
             run.set_deadline(dry_run.expires);
         }
-        succeeds
+        Forecast::Failure
     }
 
     fn remove(&mut self, client: HostId, name: NetbiosName) {
@@ -233,7 +249,7 @@ impl UnresolvedNames {
         }
         if names.is_empty() {
             self.by_client.remove(&client);
-            self.unlucky.remove(&client);
+            self.unexplained.remove(&client);
         }
     }
 }

@@ -15,7 +15,7 @@ use winstorm_wire::name_service::compose::Responder;
 use winstorm_wire::name_service::{
     NamePacket, NbEntry, NbFlags, NodeType, Opcode, Rcode, TYPE_NB, compose,
 };
-use winstorm_wire::{NetbiosName, Suffix};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 impl NbtClient {
     /// Handles a broadcast in the role of a WINS proxy agent, which listens to broadcasts about all
@@ -34,9 +34,7 @@ impl NbtClient {
         }
         let name = &question.name;
         let scope = &question.scope;
-        let serves = self.config.profile.proxy && self.is_running() && *scope == self.config.scope;
-        let is_own = self.has_address(*from.ip()) || self.find(name).is_some();
-        if !serves || is_own || name.suffix() == Suffix::LOCAL_MASTER {
+        if !self.is_proxy_for(name, scope) || self.has_address(*from.ip()) {
             return;
         }
         match (packet.opcode(), claimed_entry(packet)) {
@@ -71,6 +69,15 @@ impl NbtClient {
             (Opcode::Release, _) => self.cache.forget(name),
             _ => {}
         }
+    }
+
+    /// Returns `true` if the client acts as a proxy agent on broadcasts about `name` in `scope`.
+    pub(crate) fn is_proxy_for(&self, name: &NetbiosName, scope: &ScopeId) -> bool {
+        self.config.profile.proxy
+            && self.is_running()
+            && *scope == self.config.scope
+            && name.suffix() != Suffix::LOCAL_MASTER
+            && self.find(name).is_none()
     }
 
     /// Returns the cached entries for `name`. On a cache miss, starts a server query and returns an

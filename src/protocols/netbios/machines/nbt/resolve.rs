@@ -92,6 +92,36 @@ impl NbtClient {
         }
     }
 
+    /// Returns the servers that a program's query would try: one sequence or, with tags, one for each tag.
+    pub(crate) fn query_sequences(&self) -> Vec<Vec<Ipv4Addr>> {
+        let address = |server| self.server_address(server);
+        if self.has_tags() {
+            let of_tag = |first| self.with_tag_of(first, first).map(address).collect();
+            return self.first_of_each_tag().map(of_tag).collect();
+        }
+        let count = self.server_count();
+        vec![
+            (self.choice.current..count)
+                .chain(0..self.choice.current.min(count))
+                .map(address)
+                .collect(),
+        ]
+    }
+
+    /// Returns the time from which a program's query would try all of [`NbtClient::query_sequences`].
+    pub(crate) fn queries_suspended_until(&self) -> SimTime {
+        if !self.has_tags() || !self.uses_servers() {
+            return self.servers_suspended_until();
+        }
+        let marks = self.pending.iter().flat_map(|pending| pending.dead_until.values());
+        marks.copied().max().unwrap_or(SimTime::ZERO)
+    }
+
+    /// Returns `true` if a negative response ends a sequence of [`NbtClient::query_sequences`].
+    pub(crate) fn stops_at_negative_response(&self) -> bool {
+        self.has_tags() || !self.config.profile.asks_next_on_negative
+    }
+
     /// Starts a query at the first step of its resolution procedure.
     fn start_query(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
         match self.procedure_of(index) {

@@ -27,7 +27,7 @@ impl NbtClient {
     }
 
     /// Returns the servers from index `first` on that have the same tag as `server`.
-    fn with_tag_of(&self, server: u8, first: u8) -> impl Iterator<Item = u8> {
+    pub(super) fn with_tag_of(&self, server: u8, first: u8) -> impl Iterator<Item = u8> {
         let tag = |server| {
             self.config.tags.iter().position(|tagged| tagged.contains(&self.server_address(server)))
         };
@@ -35,39 +35,9 @@ impl NbtClient {
         all.filter(move |&other| tag(other) == tag(server))
     }
 
-    fn first_of_each_tag(&self) -> impl Iterator<Item = u8> {
+    pub(super) fn first_of_each_tag(&self) -> impl Iterator<Item = u8> {
         (0..self.server_count())
             .filter(|&server| self.with_tag_of(server, 0).next() == Some(server))
-    }
-
-    /// Returns the servers that a program's query would try: one sequence or, with tags, one for each tag.
-    pub(crate) fn query_sequences(&self) -> Vec<Vec<Ipv4Addr>> {
-        let address = |server| self.server_address(server);
-        if self.has_tags() {
-            let of_tag = |first| self.with_tag_of(first, first).map(address).collect();
-            return self.first_of_each_tag().map(of_tag).collect();
-        }
-        let count = self.server_count();
-        vec![
-            (self.choice.current..count)
-                .chain(0..self.choice.current.min(count))
-                .map(address)
-                .collect(),
-        ]
-    }
-
-    /// Returns the time from which a program's query would try all of [`NbtClient::query_sequences`].
-    pub(crate) fn queries_suspended_until(&self) -> SimTime {
-        if !self.has_tags() || !self.uses_servers() {
-            return self.servers_suspended_until();
-        }
-        let marks = self.pending.iter().flat_map(|pending| pending.dead_until.values());
-        marks.copied().max().unwrap_or(SimTime::ZERO)
-    }
-
-    /// Returns `true` if a negative response ends a sequence of [`NbtClient::query_sequences`].
-    pub(crate) fn stops_at_negative_response(&self) -> bool {
-        self.has_tags() || !self.config.profile.asks_next_on_negative
     }
 
     /// Returns the server to use after `server` has failed to respond.

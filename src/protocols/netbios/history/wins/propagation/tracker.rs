@@ -559,7 +559,7 @@ impl Propagation {
         owner: Owner,
         version: VersionId,
     ) -> Option<RegistrationId> {
-        // Nobody could send one that no server holds any more.
+        // One that no server holds any more cannot have been sent.
         let mut held = self.registrations.of(entry).filter(|(_, known)| known.holders() > 0);
         held.find(|(_, known)| known.owner == owner && known.version <= version).map(|(id, _)| id)
     }
