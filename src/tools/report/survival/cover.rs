@@ -7,7 +7,7 @@ use crate::format::escape;
 use crate::style::Paint;
 use winstorm_explore::studies::comparison::Outage;
 use winstorm_explore::studies::results::survival::{
-    CaseResult, Effect, Survival, SurvivalRow, SurvivalTable,
+    CaseResult, Change, Effect, Survival, SurvivalRow, SurvivalTable,
 };
 use winstorm_results::labels::capitalize;
 
@@ -100,11 +100,20 @@ fn risks(table: &SurvivalTable) -> Vec<String> {
     items
 }
 
-/// Returns a sentence that names the first remedy which helps the row at `index`.
+/// Returns a sentence that names the first remedy which cures the row at `index`, or else helps it.
 fn remedy_for(index: usize, table: &SurvivalTable) -> String {
-    let helps = |effect: &Effect| effect.row == Some(index) && !effect.change.is_harm();
-    let remedy = table.advice.iter().find(|advice| advice.effects.iter().any(helps));
-    remedy.map_or(NO_REMEDY.into(), |advice| format!("Remedy: {}.", advice.description))
+    let first_that = |acts: fn(Change) -> bool| {
+        let counts = |effect: &Effect| effect.row == Some(index) && acts(effect.change);
+        table.advice.iter().find(|advice| advice.effects.iter().any(counts))
+    };
+    let cure = first_that(|change| change == Change::Cures);
+    let Some(advice) = cure.or_else(|| first_that(|change| !change.is_harm())) else {
+        return NO_REMEDY.into();
+    };
+    let is_enough =
+        cure.is_some() || table.rows[index].first().outcome.verdict == Survival::Survives;
+    let label = if is_enough { "Remedy" } else { "This helps, but is no cure" };
+    format!("{label}: {}.", advice.description)
 }
 
 /// Returns sentences that say why the outage of `row` occurs, and what an operator must do about it.

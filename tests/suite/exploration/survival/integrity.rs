@@ -30,6 +30,19 @@ fn a_split_brain_is_not_survived_and_lost_changes_are_lost_data() {
 }
 
 #[test]
+fn a_setting_that_only_shortens_an_outage_is_no_remedy_for_a_split_brain() {
+    let here = Workspace::with(&["multi-site"]);
+    here.run(0, "survive multi-site.toml --weigh owners --out t");
+    let page = here.read("t/report.html");
+    let (_, cover) = page.split_once("class=\"cover\"").expect("a cover");
+    let item = cover
+        .split("<li")
+        .find(|item| item.contains("router west-router"))
+        .expect("the split brain");
+    assert_contains(item, &["split brain", "This helps, but is no cure: register all addresses"]);
+}
+
+#[test]
 fn the_first_page_counts_the_pairs_that_are_not_survived() {
     let here = Workspace::with(&["cluster"]);
     for options in ["", " --set reliability={}"] {
