@@ -336,10 +336,15 @@ fn why_blames_the_outage_that_made_up_most_of_a_wait() {
         host.wins = { on = 'head', wins = true }
         host.pc = { on = 'shop', boot = '02:10', nbt.servers = ['wins'] }
         ";
-    for (outage, word) in [("power_cut = 'wins'", "power"), ("pause = 'wins'", "paused")] {
+    for (outage, word) in [
+        ("power_cut = 'wins'", "power"),
+        ("pause = 'wins'", "paused"),
+        ("link_down = 'line'", "06:16"),
+        ("partition = [['pc'], ['wins']]", "partition"),
+    ] {
         let faults = format!(
-            "fault = [{{ at = '2h', lasts = '4h', {outage} }},
-                {{ at = '3h', lasts = '1min', link_down = 'line' }}]"
+            "fault = [{{ at = '02:00', lasts = '15min', link_down = 'line' }},
+                {{ at = '02:16', lasts = '4h', {outage} }}]"
         );
         let cause =
             &why(network, &faults, &at_most("client.time_until_found", "5min"))["causes"][0];

@@ -79,7 +79,10 @@ impl Case<'_, '_> {
         // The stop of the host has only ended the wait.
         let last = if end == WaitEnd::CutShort { SimTime(until.0 - 1).max(since) } else { until };
         let question = Unreachable { until: last, ..self.unreachable(host, address, since) };
-        if self.ask(&question, &consequence) {
+        // A fault that makes up most of the wait is there in its middle.
+        let middle = SimTime(since.0.midpoint(last.0));
+        let in_middle = Unreachable { since: middle, until: middle, ..question };
+        if self.ask(&in_middle, &consequence) || self.ask(&question, &consequence) {
             return true;
         }
         if self.was_cut_off_before(server, until) {
