@@ -153,13 +153,45 @@ fn a_link_is_too_slow_only_if_the_client_gives_up_before_the_response() {
 }
 
 #[test]
-fn a_lookup_that_lost_its_packets_by_chance_leaves_no_client_failing() {
-    let lossy = "link.line.loss = '25%'
-        host.'till-{1..200}' = { on = 'shop', boot = '1h', nbt.servers = ['wins'] }";
-    let steps = "{ at = '3h', lookup = { on = 'till-*', name = 'files' } }".into();
-    let metrics = Case { steps, ..Case::of(&[WINS, WINS_PC, lossy]) }.metrics(None);
-    assert!(value(&metrics["lookup.failed"]) > 5.0);
-    assert_eq!(value(&metrics["name.still_unresolved"]), 0.0);
+fn a_wait_whose_end_depends_on_chance_is_a_lower_bound() {
+    let cut = "{ at = '02:00', lasts = '5min', link_down = 'line' }";
+    for hosts in [[WINS, WINS_PC, ""], [ZONE, FILES, PC]] {
+        for fault in [
+            "loss = { on = 'line', odds = '30%' }",
+            "loss = { on = 'line', odds = '20%', burst = 10 }",
+            "delay = { on = 'line', by = '10ms..3s' }",
+        ] {
+            for (lasts, may_still_fail) in [("lasts = '3h', ", false), ("", true)] {
+                let faults = format!("fault = [{cut}, {{ at = '02:00', {lasts}{fault} }}]");
+                let metrics = Case::of(&[&hosts.concat(), &faults]).metrics(None);
+                let (time, pairs) =
+                    (&metrics["loss.unresolved_time"], &metrics["name.still_unresolved"]);
+                assert!(
+                    value(time).round() == 240.0 && time["is_lower_bound"] == true,
+                    "{fault}: {time}"
+                );
+                assert_eq!((value(pairs), pairs["is_lower_bound"] == true), (0.0, may_still_fail));
+            }
+        }
+    }
+}
+
+#[test]
+fn a_lookup_that_a_congested_link_has_dropped_gives_a_lower_bound() {
+    let storm = "link.line.bandwidth = '9600bit/s'
+        host.'till-{1..200}' = { on = 'shop', boot = '7200s..7230s', nbt.servers = ['wins'] }";
+    let case = Case::of(&[WINS, WINS_PC, storm]);
+    let time = &case.metrics(None)["loss.unresolved_time"];
+    assert!(value(time) < 30.0 && time["is_lower_bound"] == true, "{time}");
+    assert_eq!(value(&case.metrics(Some(ASKED + 40.0))["lookup.failed"]), 2.0);
+}
+
+#[test]
+fn the_next_server_would_answer_once_the_one_without_the_name_is_gone() {
+    let hosts = "host.empty = { on = 'head', wins = true }
+        host.pc = { on = 'shop', boot = '1h', profile = 'samba', nbt.servers = ['empty', 'wins'] }";
+    let steps = "{ at = '9000s', shut_down = 'empty' }".into();
+    assert_eq!(Case { steps, ..Case::of(&[WINS, hosts]) }.confirmed_wait().round(), 1740.0);
 }
 
 #[test]

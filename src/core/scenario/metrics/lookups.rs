@@ -51,6 +51,15 @@ metrics! {
          short if its client goes down or the run ends.";
 }
 
+/// The pairs of a client and a name whose latest lookup has failed, and whose next one would fail too.
+#[derive(Copy, Clone, Default, Debug)]
+pub struct FailingPairs {
+    /// The number of such pairs.
+    pub count: usize,
+    /// Whether the next lookup of some other pair might fail.
+    pub is_lower_bound: bool,
+}
+
 /// The time that a user is assumed to notice. A correct answer that takes longer is slow, and a change
 /// that adds this much to a lookup or an outage has made it worse.
 pub const NOTICEABLE: SimDuration = SimDuration::from_secs(1);
@@ -285,9 +294,8 @@ impl LookupCounts {
         (self.total(LookupResult::Right), self.totals.iter().sum::<u64>() + self.overdue)
     }
 
-    /// Appends the lookup metrics to `out`. `still_failing` is the number of pairs of a client and a
-    /// name whose latest lookup has failed.
-    pub fn metrics(&self, still_failing: usize, out: &mut Vec<Metric>) {
+    /// Appends the lookup metrics to `out`.
+    pub fn metrics(&self, still_failing: FailingPairs, out: &mut Vec<Metric>) {
         let (right, evaluated) = self.success();
         if evaluated > 0 {
             out.push(SUCCESS.count(&[], percent(right, evaluated)));
@@ -305,7 +313,8 @@ impl LookupCounts {
             out.push(GHOST.count(&[], total(LookupResult::Ghost)));
             out.push(ABSENT.count(&[], total(LookupResult::RightlyAbsent)));
             out.push(SLOW.count(&[], self.slow as f64));
-            out.push(STILL_UNRESOLVED.count(&[], still_failing as f64));
+            let FailingPairs { count, is_lower_bound } = still_failing;
+            out.push(Metric { is_lower_bound, ..STILL_UNRESOLVED.count(&[], count as f64) });
         }
         out.extend(TIME.summarize(&[], &self.time));
     }
@@ -373,7 +382,7 @@ mod tests {
         let mut l = lookups();
         l.record(&lookup(100, 105, LookupResult::Right));
         let (mut m, mut s, mut h) = (Vec::new(), Vec::new(), Vec::new());
-        l.metrics(0, &mut m);
+        l.metrics(FailingPairs::default(), &mut m);
         l.charts(&mut s, &mut h);
         assert_eq!(m.iter().find(|m| m.name == "lookup.within_1s").unwrap().max, 0.0);
         assert_eq!(m.iter().find(|m| m.name == "lookup.success").unwrap().max, 100.0);

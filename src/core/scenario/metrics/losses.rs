@@ -20,9 +20,9 @@ metrics! {
         "s", Less, has_lookups, Cost,
         "The time for which the lookups of a client were slow or failed, summed over all clients. \
          A period lasts from the start of a failed lookup until the client's next answered lookup \
-         of any name or, if it never asks again, until nine lookups in ten would have succeeded. A \
-         lookup that was answered after more than 1 s counts with its whole duration. Overlapping \
-         periods of one client count once.";
+         of any name or, if it never asks again, until a lookup would have succeeded. If that depends on \
+         chance, the figure is a lower bound. A lookup that was answered after more than 1 s counts \
+         with its whole duration. Overlapping periods of one client count once.";
     STALE_ANSWERS = "loss.stale_answers", "Stale or wrong answers", "answers", Less, has_lookups,
         "The number of answers whose address did not lead to a running owner of the name. This is \
          the sum of stale and wrong answers.";
@@ -37,13 +37,38 @@ metrics! {
 /// bounds the memory, and is far longer than all the timeouts of a lookup together.
 const OVERLAP_MAX: SimDuration = SimDuration::from_secs(600);
 
+/// The time from which a lookup that has failed would succeed.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Recovery {
+    /// It would succeed from this time on.
+    Certain(SimTime),
+    /// It would fail until this time, and may or may not succeed afterward.
+    Possible(SimTime),
+}
+
+impl Recovery {
+    /// Returns the time until which the lookup is known to fail.
+    pub fn at(self) -> SimTime {
+        let (Recovery::Certain(at) | Recovery::Possible(at)) = self;
+        at
+    }
+
+    /// Returns the recovery of two lookups together.
+    pub fn and(self, other: Recovery) -> Recovery {
+        match (self, other) {
+            (Recovery::Certain(one), Recovery::Certain(other)) => Recovery::Certain(one.max(other)),
+            _ => Recovery::Possible(self.at().max(other.at())),
+        }
+    }
+}
+
 /// The unresolved-time state of one client.
 #[derive(Clone, Default, Debug)]
 struct Client {
     /// The earliest start of a failed lookup since the last answer, if any.
     failing: Option<SimTime>,
     /// The time from which all the lookups that have failed would succeed, if that is known.
-    regained: Option<SimTime>,
+    regained: Option<Recovery>,
     /// The recent periods that have been counted. They are disjoint and in order.
     counted: Vec<Range<SimTime>>,
 }
@@ -76,6 +101,8 @@ pub struct Losses {
     /// The clients by host index, up to the last one that has had a slow or failed lookup.
     clients: Vec<Client>,
     unresolved: SimDuration,
+    /// Whether `unresolved` has a period that may have been longer.
+    is_lower_bound: bool,
 }
 
 impl Losses {
@@ -104,17 +131,19 @@ impl Losses {
     /// Records that a client has shut down or crashed, which ends its unresolved time.
     pub fn client_down(&mut self, client: u32, now: SimTime) {
         let Some(state) = self.clients.get_mut(client as usize) else { return };
-        let until = state.regained.unwrap_or(now);
+        let recovery = state.regained.unwrap_or(Recovery::Certain(now));
         if let Some(since) = state.failing.take() {
-            self.count(client, since, until);
+            self.is_lower_bound |= matches!(recovery, Recovery::Possible(_));
+            self.count(client, since, recovery.at());
         }
     }
 
-    /// Records that all the lookups of a client that have failed would succeed from `at` on.
-    pub fn regain(&mut self, client: u32, at: SimTime) {
+    /// Records the `recovery` of all the lookups of a client that have failed.
+    pub fn regain(&mut self, client: u32, recovery: Recovery) {
         let client = self.client_mut(client);
         let counted_until = client.counted.last().map_or(SimTime::ZERO, |last| last.end);
-        client.regained = client.failing.map(|since| at.max(since).max(counted_until));
+        client.regained =
+            client.failing.map(|since| recovery.and(Recovery::Certain(since.max(counted_until))));
     }
 
     fn count(&mut self, client: u32, since: SimTime, until: SimTime) {
@@ -131,11 +160,12 @@ impl Losses {
     /// to `end`. `stale` is the number of answers that led to no running holder.
     pub fn metrics(&self, end: SimTime, stale: u64) -> [Metric; 2] {
         let open = self.clients.iter().filter_map(|client| {
-            Some(client.uncounted(&(client.failing?..client.regained.unwrap_or(end))))
+            Some(client.uncounted(&(client.failing?..client.regained.map_or(end, Recovery::at))))
         });
         let unresolved = open.fold(self.unresolved, |sum, more| sum + more);
-        let is_open =
-            self.clients.iter().any(|client| client.failing.is_some() && client.regained.is_none());
+        let mut failing = self.clients.iter().filter(|client| client.failing.is_some());
+        let is_open = self.is_lower_bound
+            || failing.any(|client| !matches!(client.regained, Some(Recovery::Certain(_))));
         [UNRESOLVED_TIME.time(&[], unresolved, is_open), STALE_ANSWERS.count(&[], stale as f64)]
     }
 }

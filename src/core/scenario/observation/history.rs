@@ -8,6 +8,7 @@ use super::condition::View;
 use super::host_history::HostHistory;
 use super::invariant::InvariantLog;
 use super::observations::CompletedLookup;
+use crate::metrics::losses::Recovery;
 use crate::metrics::violation::Invariant;
 use crate::metrics::{LaneTone, Violation};
 use crate::plan::scenario_plan::Plan;
@@ -128,7 +129,7 @@ pub trait HistorySink {
     fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>);
     fn lookup_completed(&mut self, lookup: &CompletedLookup<'_>);
     fn lookup_unfinished(&mut self, so_far: &CompletedLookup<'_>);
-    fn name_regained(&mut self, client: HostId, name: NetbiosName, since: SimTime);
+    fn name_regained(&mut self, client: HostId, name: NetbiosName, recovery: Recovery);
     fn detected(&mut self, is_server: &dyn Fn(HostId) -> bool);
 }
 
@@ -206,10 +207,9 @@ impl<'a> Recording<'a> {
         self.outputs.sink.lookup_unfinished(so_far);
     }
 
-    /// Reports that a lookup of `name` by `client`, whose latest one failed, would now succeed. The client
-    /// has not lacked the name `since` that time.
-    pub fn name_regained(&mut self, client: HostId, name: NetbiosName, since: SimTime) {
-        self.outputs.sink.name_regained(client, name, since);
+    /// Reports that a lookup of `name` by `client`, whose latest one failed, would or might now succeed.
+    pub fn name_regained(&mut self, client: HostId, name: NetbiosName, recovery: Recovery) {
+        self.outputs.sink.name_regained(client, name, recovery);
     }
 
     /// Reports that a client has given up on a server. `is_server` returns `true` for the server's

@@ -8,6 +8,7 @@
 use super::capture::FrameLocation;
 use super::counters::{DropCause, MediumCounters};
 use super::network::bulk::BulkLoad;
+use super::round_trip::RoundTrip;
 use super::topology::MediumConfig;
 use crate::cloning::{Cloner, Handle};
 use winstorm_base::{ChannelId, RngFactory, RngStream, SimDuration, SimTime};
@@ -197,6 +198,15 @@ impl Medium {
         let arrives = (leaves + delay).max(self.last_arrival);
         self.last_arrival = arrives;
         Arrival::At(arrives + extra)
+    }
+
+    /// Adds to `trip` what the medium is expected to do to a small packet that is sent at `now`.
+    pub(super) fn degrade(&self, trip: &mut RoundTrip, now: SimTime) {
+        let MediumConfig { delay: (least, most), jitter, loss, queue_bytes_max, .. } = self.config;
+        trip.lose(loss);
+        trip.is_congested |= self.queue_bytes(now) > queue_bytes_max / 2;
+        trip.least_time += least;
+        trip.most_time += most + jitter + self.busy_until.since(now);
     }
 
     /// Returns the number of queued bytes, computed from the time until the medium is idle.

@@ -9,8 +9,12 @@ pub struct RoundTrip {
     pub delivered_ppm: u32,
     /// Whether packets are lost in bursts, so that a retransmission tends to be lost too.
     pub has_bursts: bool,
-    /// The longest time of the round trip without faults and queues.
-    pub normal_delay: SimDuration,
+    /// Whether a queue on the way is more than half full, so that it may soon drop packets.
+    pub is_congested: bool,
+    /// The shortest time that the round trip can take.
+    pub least_time: SimDuration,
+    /// The longest time that the round trip can take, with the queues as they are.
+    pub most_time: SimDuration,
     /// The most that faults add to the time of the round trip.
     pub added_delay: SimDuration,
 }
@@ -20,9 +24,18 @@ impl RoundTrip {
     pub const PERFECT: RoundTrip = RoundTrip {
         delivered_ppm: 1_000_000,
         has_bursts: false,
-        normal_delay: SimDuration::ZERO,
+        is_congested: false,
+        least_time: SimDuration::ZERO,
+        most_time: SimDuration::ZERO,
         added_delay: SimDuration::ZERO,
     };
+
+    /// Accounts for a fault that delays a packet by a time from `least` to `most`.
+    pub(super) fn delay(&mut self, least: SimDuration, most: SimDuration) {
+        self.least_time += least;
+        self.most_time += most;
+        self.added_delay += most;
+    }
 
     /// Accounts for a place on the way that loses a packet with the probability `odds`.
     pub(super) fn lose(&mut self, odds: Odds) {

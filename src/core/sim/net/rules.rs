@@ -386,9 +386,8 @@ impl Rules {
                         trip.lose(bursts.odds);
                         trip.has_bursts = true;
                     }
-                    Impairment::Delay(_, most) | Impairment::Reorder(_, most) => {
-                        trip.added_delay += most;
-                    }
+                    Impairment::Delay(least, most) => trip.delay(least, most),
+                    Impairment::Reorder(_, most) => trip.delay(SimDuration::ZERO, most),
                     Impairment::Duplicate(_) => {}
                 },
                 _ => {}

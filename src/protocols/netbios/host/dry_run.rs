@@ -1,7 +1,7 @@
 //! Works out what a lookup would return, without sending anything.
 //!
-//! A host is taken to answer if its response would arrive before the asker gives up, nine times in ten. An
-//! external program cannot be inspected, and is taken not to answer.
+//! A host is taken to answer if its response can arrive before the asker gives up. If that is a matter of
+//! chance, the result is *in doubt*. An external program cannot be inspected, and is taken not to answer.
 
 use super::operations::{NetbiosHostExt, connects};
 use crate::machines::nbt::{NbtClient, RetryPolicy};
@@ -15,8 +15,12 @@ use winstorm_wire::name_service::compose::{self, Responder};
 use winstorm_wire::name_service::{NamePacket, NodeType, PORT, Rcode};
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// The share of round trips, in parts per million, with which one of three tries succeeds in 90 % of cases.
-const RELIABLE_PPM: u32 = 536_000;
+/// The share of round trips, in parts per million, with which even a single try is counted on.
+const RELIABLE_PPM: u32 = 900_000;
+/// The share of round trips with which even ten tries fail nine times in ten.
+const HOPELESS_PPM: u32 = 10_000;
+/// The most by which the time of a round trip may vary, to be taken as constant.
+const VARIATION_MAX: SimDuration = SimDuration::from_secs(1);
 
 /// The shortest interval at which a server's queue is looked at again.
 const QUEUE_INTERVAL_MIN: SimDuration = SimDuration::from_secs(1);
@@ -60,8 +64,8 @@ pub struct DryRun<'a> {
     pub(crate) expires: SimTime,
     /// The names whose records or owners were consulted.
     pub(crate) consulted: Vec<NetbiosName>,
-    /// Whether a response that was counted on is sometimes lost.
-    pub(crate) is_lossy: bool,
+    /// Whether the result rests on a response that may well be lost or late.
+    pub(crate) is_in_doubt: bool,
 }
 
 impl<'a> DryRun<'a> {
@@ -72,8 +76,17 @@ impl<'a> DryRun<'a> {
         now: SimTime,
         world: &'a World,
     ) -> DryRun<'a> {
-        let (consulted, is_lossy) = Default::default();
-        DryRun { world, now, client, owners, proxies, expires: SimTime::MAX, consulted, is_lossy }
+        let (consulted, is_in_doubt) = Default::default();
+        DryRun {
+            world,
+            now,
+            client,
+            owners,
+            proxies,
+            expires: SimTime::MAX,
+            consulted,
+            is_in_doubt,
+        }
     }
 
     /// Returns the reading of the monotonic clock of `host`, in which it keeps its timers.
@@ -95,7 +108,7 @@ impl<'a> DryRun<'a> {
         }
     }
 
-    /// Returns the route from `asker` to a running host at `to`, if one carries enough of the packets.
+    /// Returns the route from `asker` to a running host at `to`, unless its packets are all but lost.
     pub fn route(&self, (asker, own_port): Asker, to: SocketAddrV4) -> Option<Route> {
         let DryRun { world, now, .. } = *self;
         let responder = host_at(*to.ip(), world).filter(|&host| world.host(host).is_running())?;
@@ -109,7 +122,7 @@ impl<'a> DryRun<'a> {
         let trip = world.net.round_trip(here, there, now);
         let header = PacketHeader::udp(SocketAddrV4::new(own_address, own_port), to);
         let route = Route { responder, asker, header, is_broadcast: false, trip };
-        (trip.delivered_ppm >= RELIABLE_PPM).then_some(route)
+        (trip.delivered_ppm > HOPELESS_PPM).then_some(route)
     }
 
     /// Returns the route to `host` of a broadcast that the client sends from `own_port` to `port`.
@@ -127,8 +140,8 @@ impl<'a> DryRun<'a> {
         None
     }
 
-    /// Returns the longest time that a query and its response take on `route`, or `None` if a fault destroys
-    /// one of them. `compose` returns the two, and is called only if some fault selects messages.
+    /// Returns the time that a query and its response take on `route`, or `None` if a fault destroys one of
+    /// them. `compose` returns the two, and is called only if some fault selects messages.
     pub fn exchange(
         &mut self,
         route: &Route,
@@ -146,11 +159,12 @@ impl<'a> DryRun<'a> {
             let response = PacketView { header, payload: &response };
             net.degrade_by_message(&mut trip, (responder, Some(asker)), response, self.now);
         }
-        if trip.delivered_ppm < RELIABLE_PPM {
+        if trip.delivered_ppm <= HOPELESS_PPM {
             return None;
         }
-        self.is_lossy |= trip.delivered_ppm < RoundTrip::PERFECT.delivered_ppm;
-        Some(trip.normal_delay + trip.added_delay)
+        let varies = trip.most_time - trip.least_time > VARIATION_MAX;
+        self.is_in_doubt |= varies || trip.is_congested || trip.delivered_ppm < RELIABLE_PPM;
+        Some(if varies { trip.least_time } else { trip.most_time })
     }
 
     /// Returns what the client's NetBT would find for `name` in its cache or in `sources`.

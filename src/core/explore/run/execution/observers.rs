@@ -18,6 +18,7 @@ use crate::run::verdicts::evaluator::Evaluator;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::metrics::losses::Recovery;
 use winstorm_scenario::metrics::{ExpectationResult, FaultSpan, LaneTone, Readings};
 use winstorm_scenario::{
     CompletedLookup, Detail, History, HistorySink, HostHistory, Plan, Recording, RecordingOutputs,
@@ -385,10 +386,10 @@ impl HistorySink for ObserverSink<'_> {
         }
     }
 
-    fn name_regained(&mut self, client: HostId, name: NetbiosName, since: SimTime) {
-        self.lookups.episodes.regain(client, name, since);
-        if let Some(at) = self.lookups.episodes.all_regained_at(client) {
-            self.lookups.losses.regain(client.0, at);
+    fn name_regained(&mut self, client: HostId, name: NetbiosName, recovery: Recovery) {
+        self.lookups.episodes.regain(client, name, recovery);
+        if let Some(of_all) = self.lookups.episodes.recovery_of(client) {
+            self.lookups.losses.regain(client.0, of_all);
         }
     }
 

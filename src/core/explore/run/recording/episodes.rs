@@ -6,7 +6,8 @@
 
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::LostName;
-use winstorm_scenario::metrics::lookups::{Harm, Lookup, LookupResult};
+use winstorm_scenario::metrics::lookups::{FailingPairs, Harm, Lookup, LookupResult};
+use winstorm_scenario::metrics::losses::Recovery;
 use winstorm_scenario::{CompletedLookup, HostHistory};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
@@ -30,6 +31,8 @@ struct Episode {
     /// The latest lookup.
     last: Lookup,
     repair: Repair,
+    /// The first time after the latest lookup at which another one might have succeeded.
+    in_doubt_since: Option<SimTime>,
 }
 
 /// The evidence on whether an episode has ended.
@@ -64,32 +67,45 @@ impl Episode {
 }
 
 impl Episodes {
-    /// Returns the number of pairs of a client and a name whose latest lookup has failed, and whose next
-    /// one is not known to succeed.
-    pub(crate) fn failing_count(&self) -> usize {
-        let all = self.current.iter().flat_map(SortedMap::values);
-        all.filter(|episode| !matches!(episode.repair, Repair::Regained(_))).count()
+    /// Returns the pairs of a client and a name whose latest lookup has failed, and whose next one is not
+    /// known to succeed.
+    pub(crate) fn failing_pairs(&self) -> FailingPairs {
+        let mut pairs = FailingPairs::default();
+        for episode in self.current.iter().flat_map(SortedMap::values) {
+            match (episode.repair, episode.in_doubt_since) {
+                (Repair::Regained(_), _) => {}
+                (_, Some(_)) => pairs.is_lower_bound = true,
+                (_, None) => pairs.count += 1,
+            }
+        }
+        pairs
     }
 
-    /// Records that `client` has not lacked `name` `since` that time, although it has not asked again.
-    pub(crate) fn regain(&mut self, client: HostId, name: NetbiosName, since: SimTime) {
+    /// Records the `recovery` of the lookup of `name` by `client`, which has not asked again.
+    pub(crate) fn regain(&mut self, client: HostId, name: NetbiosName, recovery: Recovery) {
         let episodes = self.current.get_mut(client.index());
         let Some(episode) = episodes.and_then(|episodes| episodes.get_mut(&name)) else { return };
-        let since = match episode.repair {
-            Repair::Regained(earlier) => earlier,
-            Repair::Unknown | Repair::Presumed(_) | Repair::Disproved => since,
-        };
-        episode.repair = Repair::Regained(since.max(episode.last.ended));
+        let since = recovery.at().max(episode.last.ended);
+        match (episode.repair, recovery) {
+            (Repair::Regained(_), _) => {}
+            (_, Recovery::Certain(_)) => episode.repair = Repair::Regained(since),
+            (_, Recovery::Possible(_)) => {
+                episode.in_doubt_since = episode.in_doubt_since.or(Some(since))
+            }
+        }
     }
 
-    /// Returns the time from which `client` has lacked no name, if it has regained all that it lacked.
-    pub(crate) fn all_regained_at(&self, client: HostId) -> Option<SimTime> {
-        let mut latest = None;
+    /// Returns the recovery of all names that `client` lacked, if each has one.
+    pub(crate) fn recovery_of(&self, client: HostId) -> Option<Recovery> {
+        let mut of_all = Recovery::Certain(SimTime::ZERO);
         for episode in self.current.get(client.index())?.values() {
-            let Repair::Regained(at) = episode.repair else { return None };
-            latest = latest.max(Some(at));
+            of_all = of_all.and(match (episode.in_doubt_since, episode.repair) {
+                (Some(since), _) => Recovery::Possible(since),
+                (None, Repair::Regained(since)) => Recovery::Certain(since),
+                (None, _) => return None,
+            });
         }
-        latest
+        Some(of_all)
     }
 
     /// Returns the periods of the episodes that no lookup has ended.
@@ -139,7 +155,13 @@ impl Episodes {
         if self.current.len() <= client {
             self.current.resize_with(client + 1, SortedMap::new);
         }
-        let new = Episode { harm, first: lookup.started, last: lookup, repair: Repair::Unknown };
+        let new = Episode {
+            harm,
+            first: lookup.started,
+            last: lookup,
+            repair: Repair::Unknown,
+            in_doubt_since: None,
+        };
         let episode = self.current[client].entry(name).or_insert(new);
         match episode.repair {
             Repair::Regained(at) if at <= lookup.started => {
@@ -149,6 +171,7 @@ impl Episodes {
             Repair::Unknown | Repair::Disproved => {}
         }
         (episode.harm, episode.last) = (harm, lookup);
+        episode.in_doubt_since = None;
         None
     }
 }

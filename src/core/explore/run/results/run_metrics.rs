@@ -26,7 +26,7 @@ pub(crate) fn common_readings(
     }
     out.impact = impact;
     if view.plan.has_lookups() {
-        lookups.counts.metrics(lookups.episodes.failing_count(), &mut of_lookups);
+        lookups.counts.metrics(lookups.episodes.failing_pairs(), &mut of_lookups);
     }
     if lookups.counts.count() > 0 {
         let misleading = [LookupResult::Stale, LookupResult::Wrong, LookupResult::Ghost];

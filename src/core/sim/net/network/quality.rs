@@ -22,10 +22,9 @@ impl Network {
             let Some(route) = self.route_indices(from.0, to.0) else {
                 return RoundTrip { delivered_ppm: 0, ..trip };
             };
-            for medium in route {
-                let Medium { place, ref config, .. } = self.media[medium];
-                trip.lose(config.loss);
-                trip.normal_delay += config.delay.1 + config.jitter;
+            for index in route {
+                let medium @ &Medium { place, .. } = &self.media[index];
+                medium.degrade(&mut trip, now);
                 let packet = PacketAttributes { place, ..PacketAttributes::joining(from, to) };
                 self.rules.degrade(&mut trip, &packet, port, now);
             }
@@ -60,8 +59,10 @@ impl Network {
                 && rule.selects(sender, receiver, message)
             {
                 match rule.effect {
-                    MessageEffect::Drop | MessageEffect::FlipBit => trip.delivered_ppm = 0,
-                    MessageEffect::Delay(_, most) => trip.added_delay += most,
+                    MessageEffect::Drop => trip.delivered_ppm = 0,
+                    // Some bits do not matter.
+                    MessageEffect::FlipBit => trip.delivered_ppm /= 2,
+                    MessageEffect::Delay(least, most) => trip.delay(least, most),
                     MessageEffect::Duplicate => {}
                 }
             }

@@ -217,6 +217,8 @@ impl NbtHistory {
                 self.found.on_server_change(host, run);
             }
             WinsProtocolEvent::Down => {
+                // A client that stopped at this server's negative response now asks the next one.
+                self.unresolved.on_repair(&self.truth, run);
                 self.lost.on_server_change(host, &self.held, run);
                 self.found.on_server_change(host, run);
             }

@@ -1,8 +1,8 @@
 //! Finds the time from which a lookup that has failed would succeed.
 //!
 //! A client may not ask again for hours, and is not failing meanwhile. A [`DryRun`] of its lookup is
-//! repeated whenever something that it has consulted may have changed. In doubt, the name stays unresolved
-//! until the client asks.
+//! repeated whenever something that it has consulted may have changed. If it cannot tell, the name is
+//! reported as *in doubt*, which makes the figures lower bounds.
 
 use super::ground_truth::NameGroundTruth;
 use crate::host::dry_run::DryRun;
@@ -11,6 +11,7 @@ use crate::keys::nbt::lookups::resolver_for;
 use std::collections::VecDeque;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::lookups::{Harm, LookupResult};
+use winstorm_scenario::metrics::losses::Recovery;
 use winstorm_scenario::{CompletedLookup, Recording};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
@@ -27,9 +28,8 @@ pub(super) struct UnresolvedNames {
     by_client: SortedMap<HostId, SortedMap<NetbiosName, FailedLookup>>,
     /// The same pairs, each after a name that its latest dry run has consulted.
     by_consulted: SortedSet<(NetbiosName, HostId, NetbiosName)>,
-    /// The names that each client failed to resolve for a cause that a dry run does not see, such as a full
-    /// queue on a link. Its next answer from a server shows that this is over.
-    unexplained: SortedMap<HostId, SortedSet<NetbiosName>>,
+    /// The names of each client that are in doubt. Its next answer from a server settles that.
+    doubted: SortedMap<HostId, SortedSet<NetbiosName>>,
     /// The pairs that may succeed once a timer has expired, by its expiry.
     timers: SortedSet<(SimTime, HostId, NetbiosName)>,
     /// The names that have recently changed while some lookup was under way, in order of time.
@@ -51,8 +51,8 @@ struct FailedLookup {
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum Forecast {
     Failure,
-    /// The lookup succeeds unless too many of its packets happen to be lost.
-    LikelySuccess,
+    /// The lookup succeeds unless its packets happen to be lost or late.
+    PossibleSuccess,
     Success,
 }
 
@@ -75,8 +75,10 @@ impl UnresolvedNames {
         }
         self.remove(client, target.name);
         if matches!(ended.method, LookupOutcome::Wins | LookupOutcome::Dns) {
-            for name in self.unexplained.remove(&client).into_iter().flatten() {
-                self.check(client, name, run.now, truth, run);
+            for name in self.doubted.remove(&client).into_iter().flatten() {
+                if self.forecast(client, name, truth, run) != Forecast::Failure {
+                    self.regain(client, name, run.now, run);
+                }
             }
         }
     }
@@ -157,25 +159,22 @@ impl UnresolvedNames {
         let name = target.name;
         let program = ended.program;
         let names = self.by_client.entry(client).or_default();
-        let is_unexplained =
-            self.unexplained.get(&client).is_some_and(|names| names.contains(&name));
+        let is_in_doubt = self.doubted.get(&client).is_some_and(|names| names.contains(&name));
         // A dry run has foreseen this failure, and is repeated anyway when something changes.
-        if !is_unexplained && names.get(&name).is_some_and(|known| known.program == program) {
+        if !is_in_doubt && names.get(&name).is_some_and(|known| known.program == program) {
             return;
         }
         let new = FailedLookup { target, program, consulted: Vec::new() };
         names.entry(name).or_insert(new).program = program;
         let forecast = self.forecast(client, name, truth, run);
-        if forecast == Forecast::Failure {
-            return;
-        }
-        if forecast == Forecast::LikelySuccess
-            || self.has_changed(&self.by_client[&client][&name].consulted, ended.lookup.started)
-        {
-            self.remove(client, name);
-            run.name_regained(client, name, run.now);
-        } else {
-            self.unexplained.entry(client).or_default().insert(name);
+        let consulted = &self.by_client[&client][&name].consulted;
+        match forecast {
+            Forecast::Failure => {}
+            Forecast::Success if self.has_changed(consulted, ended.lookup.started) => {
+                self.regain(client, name, run.now, run);
+            }
+            // The lookup has failed by chance, or for a cause that a dry run does not see.
+            Forecast::Success | Forecast::PossibleSuccess => self.doubt(client, name, run.now, run),
         }
     }
 
@@ -185,7 +184,7 @@ impl UnresolvedNames {
         self.repaired_at > since || recent.any(|(_, changed)| names.contains(changed))
     }
 
-    /// Reports `name` as regained `since` that time, if `client` lacks it and a lookup would succeed now.
+    /// Reports `name` as regained or in doubt `since` that time, if `client` lacks it and a lookup can succeed.
     fn check(
         &mut self,
         client: HostId,
@@ -194,10 +193,33 @@ impl UnresolvedNames {
         truth: &NameGroundTruth,
         run: &mut Recording<'_>,
     ) {
-        if self.forecast(client, name, truth, run) != Forecast::Failure {
-            self.remove(client, name);
-            run.name_regained(client, name, since);
+        match self.forecast(client, name, truth, run) {
+            Forecast::Failure => {}
+            Forecast::PossibleSuccess => self.doubt(client, name, since, run),
+            Forecast::Success => self.regain(client, name, since, run),
         }
+    }
+
+    fn regain(
+        &mut self,
+        client: HostId,
+        name: NetbiosName,
+        since: SimTime,
+        run: &mut Recording<'_>,
+    ) {
+        self.remove(client, name);
+        run.name_regained(client, name, Recovery::Certain(since));
+    }
+
+    fn doubt(
+        &mut self,
+        client: HostId,
+        name: NetbiosName,
+        since: SimTime,
+        run: &mut Recording<'_>,
+    ) {
+        self.doubted.entry(client).or_default().insert(name);
+        run.name_regained(client, name, Recovery::Possible(since));
     }
 
     /// Makes a dry run if `client` runs and lacks `name`, and notes what the result depends on.
@@ -233,7 +255,7 @@ impl UnresolvedNames {
                 == LookupResult::Right
         });
         if succeeds {
-            return if dry_run.is_lossy { Forecast::LikelySuccess } else { Forecast::Success };
+            return if dry_run.is_in_doubt { Forecast::PossibleSuccess } else { Forecast::Success };
         }
         if dry_run.expires <= SimTime::ZERO + run.plan.duration {
             self.timers.insert((dry_run.expires, client, name));
@@ -249,7 +271,7 @@ impl UnresolvedNames {
         }
         if names.is_empty() {
             self.by_client.remove(&client);
-            self.unexplained.remove(&client);
+            self.doubted.remove(&client);
         }
     }
 }
