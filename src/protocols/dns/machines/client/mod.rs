@@ -69,8 +69,8 @@ impl Resolver {
         llmnr.into_iter().chain(mdns)
     }
 
-    /// Returns a copy whose only work is a lookup of `name` by `caller`, which is due at once, and the time at
-    /// which the first of the cached answers expires that concern the lookup.
+    /// Returns a copy whose only work is a lookup of `name` by `caller`, which is due at once, and the time
+    /// at which the first of the cached answers expires that concern the lookup.
     #[cfg(feature = "simulator")]
     pub(crate) fn copy_for_lookup(
         &self,

@@ -184,7 +184,7 @@ impl UnresolvedNames {
         self.repaired_at > since || recent.any(|(_, changed)| names.contains(changed))
     }
 
-    /// Reports `name` as regained or in doubt `since` that time, if `client` lacks it and a lookup can succeed.
+    /// Reports `name` as regained or in doubt `since` that time, if `client` lacks it but may find it.
     fn check(
         &mut self,
         client: HostId,

@@ -5,6 +5,7 @@
 
 use super::entries::{Answer, EntryId, EntryKind, Stored};
 use crate::machines::wins::{Owner, RecordState, VersionId};
+use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::distribution::WaitEnd;
 
 /// The number of a registration, counted from 1.
@@ -19,6 +20,8 @@ pub(super) struct Registrations {
     newest: Vec<RegistrationId>,
     /// The holding of each server for each entry. A server holds nothing of the entries beyond the end.
     holdings: Vec<Vec<Holding>>,
+    /// The highest version among the registrations of each owner, not counting removals.
+    highest_versions: SortedMap<Owner, VersionId>,
 }
 
 /// An answer that was registered with a server, or the *removal* of the next older one.
@@ -156,6 +159,7 @@ impl Registrations {
             all: Vec::new(),
             newest: Vec::new(),
             holdings: vec![Vec::new(); server_count],
+            highest_versions: SortedMap::new(),
         }
     }
 
@@ -301,9 +305,15 @@ impl Registrations {
     /// Returns the registration that no server could tell from `stored`. An owner that has lost its database
     /// may give a name the same version and addresses again.
     fn made_again(&self, entry: EntryId, stored: &Stored) -> Option<RegistrationId> {
+        // A normal group has a registration for each of its hosts, which are too many to search every time.
+        if stored.kind == EntryKind::Member
+            || stored.version > *self.highest_versions.get(&stored.owner)?
+        {
+            return None;
+        }
         let record = (stored.owner, stored.version, stored.answer);
-        let mut all = self.of(entry).filter(|_| stored.kind != EntryKind::Member);
-        all.find(|(_, known)| (known.owner, known.version, known.answer) == record)
+        self.of(entry)
+            .find(|(_, known)| (known.owner, known.version, known.answer) == record)
             .map(|(id, _)| id)
     }
 
@@ -456,6 +466,10 @@ impl Registrations {
         version: VersionId,
         place: Place,
     ) -> RegistrationId {
+        if answer != Answer::NONE {
+            let highest = self.highest_versions.entry(owner).or_insert(version);
+            *highest = version.max(*highest);
+        }
         self.all.push(Registration {
             answer,
             owner,
