@@ -33,23 +33,30 @@ const WAITS: &[&str] = &[
 
 #[test]
 fn nothing_that_happens_later_shortens_the_longest_wait() {
-    let check = |number| {
-        let mut week = Week::generate(number);
-        let moment = draw_moment(&week, &mut Random::new(number, "moment"));
-        let mut early = waits(run_plan(&plan(&week.text()), stop_at(seconds(moment))));
-        // Another occurrence gives a fault another last end, from which its waits then count.
-        for (index, fault) in week.faults.iter().enumerate() {
-            if fault.repeats > 0 && fault.end() >= moment {
-                early.retain(|wait| !wait.name.starts_with(&format!("fault.f{index}.")));
-            }
+    check_networks(NETWORKS, 30, check_later_events, |number| Week::generate(number).text());
+}
+
+#[test]
+fn a_later_absence_from_a_browse_list_does_not_erase_one_that_was_cut_short() {
+    assert_eq!(check_later_events(60001), Outcome::Confirmed);
+}
+
+/// Checks that neither a longer run nor an evening shortens a wait in the week with this `number`.
+fn check_later_events(number: u64) -> Outcome {
+    let mut week = Week::generate(number);
+    let moment = draw_moment(&week, &mut Random::new(number, "moment"));
+    let mut early = waits(run_plan(&plan(&week.text()), stop_at(seconds(moment))));
+    // Another occurrence gives a fault another last end, from which its waits then count.
+    for (index, fault) in week.faults.iter().enumerate() {
+        if fault.repeats > 0 && fault.end() >= moment {
+            early.retain(|wait| !wait.name.starts_with(&format!("fault.f{index}.")));
         }
-        let mut problems = shortened_in(&week, &early, None, moment, "a longer run");
-        week.add_step(moment + 1, "shut_down = 'clients'");
-        let morning = seconds(week.duration.min(moment + DAY));
-        problems.extend(shortened_in(&week, &early, Some(morning), moment, "an evening"));
-        Outcome::of(&problems, early.iter().any(|wait| wait.is_lower_bound))
-    };
-    check_networks(NETWORKS, 30, check, |number| Week::generate(number).text());
+    }
+    let mut problems = shortened_in(&week, &early, None, moment, "a longer run");
+    week.add_step(moment + 1, "shut_down = 'clients'");
+    let morning = seconds(week.duration.min(moment + DAY));
+    problems.extend(shortened_in(&week, &early, Some(morning), moment, "an evening"));
+    Outcome::of(&problems, early.iter().any(|wait| wait.is_lower_bound))
 }
 
 #[test]

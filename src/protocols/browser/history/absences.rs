@@ -124,10 +124,9 @@ impl Absences {
                 absence.period.start.max(last_start)..absence.period.end.min(end)
             };
             let length = |absence: &&Absence| part(absence).end.since(part(absence).start);
-            let longest = since_start.clone().max_by_key(length);
-            let open = since_start.filter(|absence| absence.period.end == SimTime::MAX);
+            // An absence that has ended well was not held up by this fault, however long it lasted.
             let slowest =
-                longest.filter(|absence| !absence.is_fulfilled()).or(open.max_by_key(length))?;
+                since_start.filter(|absence| !absence.is_fulfilled()).max_by_key(length)?;
             (Some(slowest), part(slowest))
         } else {
             // The recovery has not begun, and may take less time than the fault has lasted.
