@@ -211,6 +211,7 @@ fn both_figures_equal_the_independent_calculation() {
 #[test]
 fn both_figures_are_right_in_rare_networks() {
     for (number, rarity) in [
+        (324, "a wiped owner enters a mapping again, of which a partner has a later version"),
         (499, "a list expires on its owner, with the member of another server"),
         (596, "a server is restored from the image of its wiped disk"),
         (1399, "a banned owner is wiped, and reaches its old version again"),

@@ -435,7 +435,10 @@ impl Replay<'_> {
     }
 
     fn register(&mut self, owner: usize, answer: Answer, identity: Identity) {
-        let identities = vec![identity];
+        // A wiped owner may make a record again. Answers count, not versions, so the earlier renumberings
+        // of that record carry the new registration too.
+        let twin = self.registrations.iter().rfind(|earlier| earlier.identities[0] == identity);
+        let identities = twin.map_or_else(|| vec![identity], |twin| twin.identities.clone());
         let number = self.registrations.len();
         self.registrations.push(Registration {
             number,
