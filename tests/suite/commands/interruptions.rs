@@ -104,8 +104,9 @@ fn the_pass_of_an_earlier_command_does_not_stand_for_a_killed_one() {
 fn an_interrupted_run_passes_no_comparison() {
     let here = scenarios();
     here.shell(0, "winstorm run calm.toml --out whole");
-    let stop =
-        "until ls cut/.*.part || ! kill -0 $!; do sleep 0.01; done; sleep 0.1; kill $!; wait $!";
+    // Only a capture with packets shows that the run has begun.
+    let stop = "until find cut -name '.*.part' -size +8 | grep -q . || ! kill -0 $!; do sleep 0.01; done; \
+                kill $!; wait $!";
     here.shell(
         143,
         &format!("winstorm run calm.toml --set duration=900d --pcap --out cut & {stop}"),
