@@ -143,7 +143,8 @@ fn two_commands_never_mix_their_files() {
     let here = scenarios();
     // The run waits, with its folder open, until the sweep has ended.
     let script = "winstorm run calm.toml --set duration=200d --pcap --out both & \
-                  until ls both/.*.part || ! kill -0 $!; do sleep 0.01; done; kill -STOP $!; \
+                  until find both -name '.*.part' -size +8 | grep -q . || ! kill -0 $!; do sleep 0.01; done; \
+                  kill -STOP $!; \
                   winstorm sweep calm.toml --seeds 1..2 --out both && cp both/runs.csv .; \
                   kill -TERM $!; kill -CONT $!; wait $!";
     here.shell(143, script);
