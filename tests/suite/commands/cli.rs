@@ -474,17 +474,18 @@ fn explain_and_schema_print_what_they_promise() {
 #[cfg(unix)]
 #[test]
 fn ctrl_c_keeps_the_partial_results() {
-    let folder = temp_dir();
-    let out = folder.path().join("out");
-    let long = "scenarios/wins/primary-failover.toml";
-    let child =
-        winstorm(&["run", long, "--set", "duration=40d", "--out", arg(&out), "--format", "json"])
-            .start();
-    // The run has started once its output directory exists.
-    wait_for("the output directory", || out.exists());
-    std::thread::sleep(std::time::Duration::from_millis(200));
-    send_signal(&child, "INT");
-    let result = Finished::wait(child).expect_code(130).json();
+    let (folder, finished) = crate::support::program::until_run_is_kept(|| {
+        let folder = temp_dir();
+        let out = folder.path().join("out");
+        let long = ["run", "scenarios/wins/primary-failover.toml", "--set", "duration=40d"];
+        let child = winstorm(&long).args(["--out", arg(&out), "--format", "json"]).start();
+        // The run has started once its output directory exists.
+        wait_for("the output directory", || out.exists());
+        std::thread::sleep(std::time::Duration::from_millis(200));
+        send_signal(&child, "INT");
+        (folder, Finished::wait(child).expect_code(130))
+    });
+    let (out, result) = (folder.path().join("out"), finished.json());
     let (done, missing) = (result["sim_time_ns"].as_u64(), result["missing_ns"].as_u64());
     let planned = 40 * 86_400 * 1_000_000_000;
     assert_eq!(done.expect("a time") + missing.expect("what is missing"), planned);

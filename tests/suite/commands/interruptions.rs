@@ -1,7 +1,7 @@
 //! Interrupted work is never a pass, and the same command resumes it.
 
 use super::earlier_builds::command_after;
-use super::users_files::scenarios;
+use super::users_files::{after_interrupted_run, scenarios};
 use crate::support::assert_contains;
 use crate::support::files::{assert_same_files, contents};
 use crate::support::workspace::Workspace;
@@ -102,16 +102,9 @@ fn the_pass_of_an_earlier_command_does_not_stand_for_a_killed_one() {
 
 #[test]
 fn an_interrupted_run_passes_no_comparison() {
-    let here = scenarios();
+    let here = after_interrupted_run("kill $!");
     here.shell(0, "winstorm run calm.toml --out whole");
-    // Only a capture with packets shows that the run has begun.
-    let stop = "until find cut -name '.*.part' -size +8 | grep -q . || ! kill -0 $!; do sleep 0.01; done; \
-                kill $!; wait $!";
-    here.shell(
-        143,
-        &format!("winstorm run calm.toml --set duration=900d --pcap --out cut & {stop}"),
-    );
-    for sides in ["whole cut", "cut whole", "cut cut --fail-if 'lookup.success<-1%'"] {
+    for sides in ["whole out", "out whole", "out out --fail-if 'lookup.success<-1%'"] {
         assert_contains(
             &here.shell(5, &format!("winstorm compare {sides}")).stderr,
             &["interrupted"],

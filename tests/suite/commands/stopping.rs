@@ -95,7 +95,7 @@ fn a_run_can_be_stopped_within_a_busy_moment() {
     let mut progress = |at| at < SimTime::ZERO + SimDuration::from_secs(30);
     let options = RunOptions { progress: Some(&mut progress), ..RunOptions::default() };
     let result = run_plan(&spinning_plan(), options);
-    assert!(result.ends_early && result.events < 20_000, "{} events", result.events);
+    assert!(result.ends_early && result.events < 2_000, "{} events", result.events);
 }
 
 #[test]

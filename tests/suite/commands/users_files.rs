@@ -3,6 +3,7 @@
 use super::earlier_builds::stored_by;
 use crate::support::assert_contains;
 use crate::support::files::{assert_same_files, contents};
+use crate::support::program::until_run_is_kept;
 use crate::support::workspace::Workspace;
 
 /// Returns a folder with `office.toml`, which fails with seed 2, and `calm.toml`, which passes.
@@ -11,6 +12,22 @@ pub(super) fn scenarios() -> Workspace {
     for name in ["office.toml", "calm.toml"] {
         here.write(name, &stored.read(name));
     }
+    here
+}
+
+/// Returns the [`scenarios`] after a long run into the folder `out`, which `signals` must end with SIGTERM.
+/// They are sent once its capture has packets, and `$!` is its process.
+pub(super) fn after_interrupted_run(signals: &str) -> Workspace {
+    let script = format!(
+        "winstorm run calm.toml --set duration=900d --pcap --out out & \
+         until find out -name '.*.part' -size +8 | grep -q . || ! kill -0 $!; do sleep 0.01; done; \
+         {signals}; wait $!"
+    );
+    let (here, _) = until_run_is_kept(|| {
+        let here = scenarios();
+        let finished = here.shell(143, &script);
+        (here, finished)
+    });
     here
 }
 
@@ -140,17 +157,14 @@ fn a_default_folder_keeps_the_results_of_another_scenario() {
 
 #[test]
 fn two_commands_never_mix_their_files() {
-    let here = scenarios();
     // The run waits, with its folder open, until the sweep has ended.
-    let script = "winstorm run calm.toml --set duration=200d --pcap --out both & \
-                  until find both -name '.*.part' -size +8 | grep -q . || ! kill -0 $!; do sleep 0.01; done; \
-                  kill -STOP $!; \
-                  winstorm sweep calm.toml --seeds 1..2 --out both && cp both/runs.csv .; \
-                  kill -TERM $!; kill -CONT $!; wait $!";
-    here.shell(143, script);
+    let here = after_interrupted_run(
+        "kill -STOP $!; winstorm sweep calm.toml --seeds 1..2 --out out && cp out/runs.csv .; \
+         kill -TERM $!; kill -CONT $!",
+    );
     assert!(here.path("runs.csv").exists(), "the sweep wrote its files");
-    assert!(here.path("both/timeline.txt").exists() && !here.path("both/runs.csv").exists());
-    here.shell(0, "touch both/.nfs0000000001a2b3c400000001; winstorm run calm.toml --out both");
+    assert!(here.path("out/timeline.txt").exists() && !here.path("out/runs.csv").exists());
+    here.shell(0, "touch out/.nfs0000000001a2b3c400000001; winstorm run calm.toml --out out");
 }
 
 #[test]

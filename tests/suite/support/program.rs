@@ -22,6 +22,19 @@ pub(crate) fn paste(place: &std::path::Path, line: &str) -> Finished {
     shell.args(["-c", line]).current_dir(place).env("PATH", path).env("HOME", place).finish()
 }
 
+/// Repeats `interrupt`, which starts a run and sends it a signal, until the run keeps its results. The
+/// program discards a run that takes too long to stop, and on a busy machine any run may.
+#[cfg(unix)]
+pub(crate) fn until_run_is_kept<T>(mut interrupt: impl FnMut() -> (T, Finished)) -> (T, Finished) {
+    for _ in 0..10 {
+        let (place, finished) = interrupt();
+        if !finished.stderr.contains("the run in progress was discarded") {
+            return (place, finished);
+        }
+    }
+    panic!("every interrupted run was discarded");
+}
+
 /// Returns a command that runs `winstorm`.
 pub(crate) fn winstorm(arguments: &[impl AsRef<OsStr>]) -> Command {
     let mut command = Command::new(PROGRAM);

@@ -16,8 +16,11 @@ use winstorm_sim::{Halt, kernel};
 
 /// The number of slices in which a run is executed. Progress is reported after each.
 const SLICES: u64 = 200;
-/// The number of events after which progress is reported and checked within a slice.
-const BATCH: u64 = 16_384;
+/// The number of events after which progress is reported within a slice. A capture or a trace makes each
+/// event slow, and the command line discards a run that does not stop soon after Ctrl-C.
+const BATCH: u64 = 1024;
+/// The number of events after which a run is checked for a stall.
+const STALL_CHECK: u64 = 16 * BATCH;
 
 /// Dispatches the events of a simulation, and decides whether it goes on.
 pub(crate) struct EventLoop<'a> {
@@ -154,7 +157,7 @@ impl EventLoop<'_> {
             let last = SimTime(pause.0 - 1);
             let Simulation { kernel, state, actor_names, .. } = simulation;
             // Batches end at the same events wherever the pauses are, and so does a stalled run.
-            let batches_before = kernel.events_dispatched() / BATCH;
+            let checks_before = kernel.events_dispatched() / STALL_CHECK;
             let batch = batch_max.min(BATCH - kernel.events_dispatched() % BATCH);
 
             let inspectors = &mut self.inspectors;
@@ -178,7 +181,7 @@ impl EventLoop<'_> {
                 return Ok(ControlFlow::Continue(()));
             }
             let now = kernel.now();
-            if kernel.events_dispatched() / BATCH > batches_before {
+            if kernel.events_dispatched() / STALL_CHECK > checks_before {
                 ensure_not_stalled(simulation)?;
             }
             // A run that stopped among its last events would appear to be complete.
