@@ -290,6 +290,7 @@ fn install() -> WinsInstall {
 fn hardware() -> HardwareSpec {
     let cpu = CpuConfig {
         registration: SERVICE_TIME,
+        refresh: SERVICE_TIME,
         release: SERVICE_TIME,
         query: SERVICE_TIME,
         replication: SERVICE_TIME,

@@ -22,6 +22,7 @@ mod reports;
 mod repository;
 mod retirement;
 mod simulation;
+mod sources;
 mod support;
 mod view;
 mod wire;

@@ -150,8 +150,10 @@ pub fn earliest(deadlines: &[Option<SimTime>]) -> Option<SimTime> {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[repr(u8)]
 pub enum CpuWork {
-    /// A name registration or refresh.
+    /// A name registration, or a refresh that changes a record.
     Registration,
+    /// A name refresh that renews only the time stamp of a record.
+    Refresh,
     /// A name release, a challenge response or any other operation that changes names.
     Release,
     /// A name query or node status request.

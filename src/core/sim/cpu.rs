@@ -13,8 +13,10 @@ use winstorm_base::SimDuration;
 /// Service times and queue limits of a processor.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct CpuConfig {
-    /// Processor time of a registration or refresh.
+    /// Processor time of a registration, or of a refresh that changes a record.
     pub registration: SimDuration,
+    /// Processor time of any other refresh.
+    pub refresh: SimDuration,
     /// Processor time of a release.
     pub release: SimDuration,
     /// Processor time of a query.
@@ -35,6 +37,8 @@ pub struct Cpu<T> {
     config: CpuConfig,
     /// Waiting items, each with its service time.
     queues: [VecDeque<(SimDuration, T)>; 3],
+    /// The sum of the service times in each queue.
+    backlogs: [SimDuration; 3],
     next_queue: usize,
     busy: Option<T>,
     /// The peak length of each queue, indexed by [`NAME_CHANGES`], [`QUERIES`] and [`REPLICATION`].
@@ -53,6 +57,7 @@ impl CpuConfig {
     pub fn cost(&self, work: CpuWork) -> SimDuration {
         match work {
             CpuWork::Registration => self.registration,
+            CpuWork::Refresh => self.refresh,
             CpuWork::Release => self.release,
             CpuWork::Query => self.query,
             CpuWork::Replication => self.replication,
@@ -64,8 +69,8 @@ impl CpuConfig {
 impl<T> Cpu<T> {
     /// Creates an idle processor with empty queues.
     pub fn new(config: CpuConfig) -> Cpu<T> {
-        let (queues, peak_lengths) = Default::default();
-        Cpu { config, queues, next_queue: 0, busy: None, peak_lengths }
+        let (queues, backlogs, peak_lengths) = Default::default();
+        Cpu { config, queues, backlogs, next_queue: 0, busy: None, peak_lengths }
     }
 
     /// Queues `item` for processing. `work` selects the queue and the service time, which is spent
@@ -78,7 +83,9 @@ impl<T> Cpu<T> {
     pub fn submit(&mut self, work: CpuWork, count: u32, item: T) -> Result<(), T> {
         let config = &self.config;
         let (queue, limit) = match work {
-            CpuWork::Registration | CpuWork::Release => (NAME_CHANGES, config.name_changes_max),
+            CpuWork::Registration | CpuWork::Refresh | CpuWork::Release => {
+                (NAME_CHANGES, config.name_changes_max)
+            }
             CpuWork::Query | CpuWork::Other => (QUERIES, config.queries_max),
             // A server has one pull in progress at a time.
             CpuWork::Replication => (REPLICATION, usize::MAX),
@@ -86,7 +93,9 @@ impl<T> Cpu<T> {
         if self.queues[queue].len() >= limit {
             return Err(item);
         }
-        self.queues[queue].push_back((self.config.cost(work) * u64::from(count), item));
+        let cost = self.config.cost(work) * u64::from(count);
+        self.queues[queue].push_back((cost, item));
+        self.backlogs[queue] += cost;
         self.peak_lengths[queue] = self.peak_lengths[queue].max(self.queues[queue].len());
         Ok(())
     }
@@ -102,6 +111,7 @@ impl<T> Cpu<T> {
             let queue = (self.next_queue + turn) % self.queues.len();
             if let Some((cost, item)) = self.queues[queue].pop_front() {
                 self.next_queue = (queue + 1) % self.queues.len();
+                self.backlogs[queue] = self.backlogs[queue] - cost;
                 self.busy = Some(item);
                 return Some(cost);
             }
@@ -134,16 +144,14 @@ impl<T> Cpu<T> {
         self.waiting(NAME_CHANGES) >= self.config.name_changes_max
     }
 
-    /// Estimates how long a new item would wait in `queue`, assuming that all waiting items cost as
-    /// much as the first and that the other queues stay empty.
+    /// Returns how long a new item would wait in `queue` if the other queues stayed empty.
     ///
     /// # Panics
     ///
     /// Panics unless `queue` is [`NAME_CHANGES`], [`QUERIES`] or [`REPLICATION`].
     #[inline]
-    pub(crate) fn backlog(&self, queue: usize) -> SimDuration {
-        let Some(&(cost, _)) = self.queues[queue].front() else { return SimDuration::ZERO };
-        cost * self.waiting(queue) as u64
+    pub fn backlog(&self, queue: usize) -> SimDuration {
+        self.backlogs[queue]
     }
 
     /// Returns the service time of one query.
@@ -155,10 +163,13 @@ impl<T> Cpu<T> {
     /// when a process exits.
     pub fn remove_matching(&mut self, matches: impl Fn(&T) -> bool) -> Vec<T> {
         let mut removed = Vec::from_iter(self.busy.take_if(|item| matches(item)));
-        for queue in &mut self.queues {
+        for (queue, backlog) in self.queues.iter_mut().zip(&mut self.backlogs) {
             let (matching, kept) = queue.drain(..).partition(|(_, item)| matches(item));
             *queue = kept;
-            removed.extend(matching.into_iter().map(|(_, item)| item));
+            for (cost, item) in matching {
+                *backlog = *backlog - cost;
+                removed.push(item);
+            }
         }
         removed
     }
@@ -171,6 +182,7 @@ mod tests {
     fn cpu() -> Cpu<u32> {
         Cpu::new(CpuConfig {
             registration: SimDuration::from_millis(40),
+            refresh: SimDuration::from_millis(10),
             release: SimDuration::from_millis(20),
             query: SimDuration::from_millis(2),
             replication: SimDuration::from_millis(1),
@@ -193,6 +205,18 @@ mod tests {
             order.push((cpu.finish().unwrap(), cost.0 / 1_000_000));
         }
         assert_eq!(order, [(1, 40), (4, 2), (2, 40)]);
+    }
+
+    #[test]
+    fn the_backlog_is_the_sum_of_unequal_costs() {
+        let mut cpu = cpu();
+        cpu.submit(CpuWork::Refresh, 1, 1).unwrap();
+        cpu.submit(CpuWork::Registration, 1, 2).unwrap();
+        assert_eq!(cpu.backlog(NAME_CHANGES), SimDuration::from_millis(50));
+        cpu.start();
+        assert_eq!(cpu.backlog(NAME_CHANGES), SimDuration::from_millis(40));
+        cpu.remove_matching(|_| true);
+        assert_eq!(cpu.backlog(NAME_CHANGES), SimDuration::ZERO);
     }
 
     #[test]

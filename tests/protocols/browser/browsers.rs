@@ -320,12 +320,12 @@ fn random_faults_never_leave_two_masters_or_an_incomplete_list() {
 #[test]
 fn invalid_settings_are_rejected() {
     let (samba, master) = ("host.client.profile=samba", "host.client.browser.domain_master=true");
-    let pdc = "host.files.nbt.role=pdc";
     let browse = r#"step.a={ at = "5min", browse.on = "client" }"#;
     for (sets, description) in [
-        (&[pdc, "host.client.nbt.role=pdc"][..], "`files` and `client` are both the PDC of CORP"),
-        (&[pdc, samba, master], "both the domain master browser of CORP"),
-        (&[samba, master, "host.client.nbt={}"], "a domain master browser must belong to a domain"),
+        (
+            &[samba, master, "host.client.nbt={}"][..],
+            "a domain master browser must belong to a domain",
+        ),
         (&[&format!("host.client.browser.comment={}", "x".repeat(256))], "too long"),
         (&[master], "on Windows, only the PDC"),
         (
@@ -356,6 +356,15 @@ fn ineffective_settings_cause_warnings() {
         ),
         (&[plain, "host.client.nbt.local_master=true"], "holds the <1D> name that `files` needs"),
         (&[plain, "host.files.nbt.role=pdc", "host.client.nbt.role=pdc"], "both the PDC"),
+        (&["host.files.nbt.role=pdc", "host.client.nbt.role=pdc"], "are both the PDC of CORP"),
+        (
+            &[
+                "host.files.nbt.role=pdc",
+                "host.client.profile=samba",
+                "host.client.browser.domain_master=true",
+            ],
+            "both the domain master browser of CORP",
+        ),
         (&[&short], "60 is outside the range 300"),
         (&[&short, plain], "does not take part in browsing"),
         (&[&registry("Browser", r#""IsDomainMasterBrowser"="True""#)], "is not simulated"),

@@ -162,13 +162,11 @@ fn generated_page_is_current() {
     for plugin in PROTOCOLS {
         new += &format!("\n## Bugs in {plugin}\n");
         for (name, entry) in all.iter().filter(|(_, entry)| entry.protocol == plugin) {
-            let CatalogueEntry { what, seen, rule, scenario, seed, host, object, step, .. } = entry;
+            let CatalogueEntry { what, seen, rule, scenario, seed, .. } = entry;
             new += &format!(
                 "\n### {name}\n\n{what}\n\n- Real-world evidence: {seen}\n- Violated invariant: \
                  `{rule}`\n- To reproduce: `winstorm why {scenario} --seed {seed} --set \
-                 vary.bug={name}`\n- The explanation should name: host `{host}`, object \
-                 `{object}`, and a step containing `{}`\n",
-                step.join("` or `")
+                 vary.bug={name}`\n"
             );
         }
     }

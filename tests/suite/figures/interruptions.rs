@@ -105,7 +105,7 @@ fn a_fault_with_a_small_part_in_an_outage_is_not_needed() {
 #[test]
 fn a_partition_from_the_client_is_charged_with_the_downtime() {
     let fault = "{ at = '10min', lasts = '10min', partition = ['pc', 'node-*'] }";
-    let online = expect("from = '5min', resource_state = { resource = 'sql', state = 'online' }");
+    let online = expect("from = '5min', group_online = 'db'");
     let result = with(CLUSTER, fault, &online);
     assert_eq!((minutes(&result, DB), verdict(&result, "it")), (vec![10], Fail));
 }

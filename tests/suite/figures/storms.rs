@@ -1,15 +1,33 @@
 //! Checks registration storms against Q184693 and the published speed of a WINS server.
 
-use crate::lab::{figure, run_default, try_load};
+use crate::lab::{figure, run_default, run_plan, try_load, with_seed};
 use crate::support::files::{arg, read_bytes, read_file, temp_file};
 use crate::support::program::output_of;
 use crate::support::{assert_contains, summary_of};
 use winstorm_scenario::metrics::{RunResult, Subject};
+use winstorm_test_size::sized;
+use winstorm_test_support::digests::on_two_threads;
 
 const BLACKOUT: &str = include_str!("../data/wins_figures/blackout.toml");
 const OVERLOAD: &str = "wins.overload_time";
 const FOUND: &str = "client.time_until_found";
 const LATER_WINDOWS: &str = "host.wins.profile=w2k3";
+const CHEAP_REFRESH: &str = "host.wins.cpu.refresh=10ms";
+const SUSTAINED: &str = "the load sustains itself";
+
+/// Floors of 100 computers each lose power for ten minutes.
+const POWER_CUT: &str = "title = 'a power cut'
+duration = '5h'
+let.floors = 100
+subnet.lan = '10.0.0.0/8'
+host.wins = { on = 'lan', wins = true }
+fault = [{ at = '2h', lasts = '10min', power_cut = 'pc-*' }]
+[host.'pc-{1..floors}-{1..100}']
+on = 'lan'
+boot = '00:01..01:50'
+boot_takes = '30s..150s'
+nbt.servers = ['wins']
+";
 
 /// 400 computers register five names each, which is 80 s of work at the published speed.
 const STORM: &str = "title = 'a storm'
@@ -81,9 +99,12 @@ fn a_full_queue_drops_requests_instead_of_acknowledging_them() {
 
 #[test]
 fn the_other_reading_of_the_article_is_an_assumption() {
-    assert_eq!(assumptions(STORM, &[]), ["`burst_stores_later`"]);
+    assert_eq!(assumptions(STORM, &[CHEAP_REFRESH]), ["`burst_stores_later`"]);
     for setting in ["burst_stores_later=true", "burst_handling=false"] {
-        assert_eq!(assumptions(STORM, &[&format!("host.wins.wins.{setting}")]), [""; 0]);
+        assert_eq!(
+            assumptions(STORM, &[CHEAP_REFRESH, &format!("host.wins.wins.{setting}")]),
+            [""; 0]
+        );
     }
     let other = run_with(STORM, &["host.wins.wins.burst_stores_later=false"]);
     assert_eq!(figure(&other, "server.wins.queue_peak"), 500.0);
@@ -131,9 +152,9 @@ fn the_overload_after_a_power_cut_is_the_headline() {
         assert_eq!((headline.subject, &*headline.metric), (Subject::Overload, OVERLOAD));
         let period = headline.period.unwrap();
         assert!((8440.0..8450.0).contains(&period.0.as_secs_f64()), "{period:?}");
-        // 4,000 registrations take 160 s, and their refreshes return in waves for much longer.
+        // 4,000 registrations take 160 s, and the repeated ones a little more.
         let length = result.length_of(&period).as_secs_f64();
-        assert!((1500.0..7200.0).contains(&length), "{length}");
+        assert!((160.0..600.0).contains(&length), "{length}");
     }
 }
 
@@ -160,7 +181,7 @@ fn the_chart_frames_the_overload_and_why_explains_it() {
     let out = folder.path().join("out");
     output_of(0, &["run", arg(&file), "--set=duration=5h", "--out", arg(&out)]);
     let chart = read_file(out.join("charts/overview.svg"));
-    assert_contains(&chart, &["was overloaded", "Queue length", "02:30", "03:00"]);
+    assert_contains(&chart, &["was overloaded", "Queue length", "02:21", "02:24"]);
     assert!(!chart.contains("01:00") && !chart.contains(": none"));
     let why = output_of(0, &["why", arg(&file), "--set=duration=3h", "--metric", OVERLOAD]);
     assert_contains(&why, &["cpu.registration"]);
@@ -195,4 +216,56 @@ fn why_explains_a_storm_whose_hosts_have_been_shut_down_and_the_queue_of_their_r
     let calm = "--set=workload.monday.boot_storm.within=1h";
     let why = output_of(0, &["why", arg(&file), calm, "--metric", OVERLOAD]);
     assert_contains(&why, &["releases", "cpu.release"]);
+}
+
+// rule: burst/ends
+#[test]
+fn the_storm_of_a_power_cut_ends_and_its_length_rises_with_the_computers() {
+    let seeds = Vec::from_iter(1..=sized(6, 1));
+    let mut medians = Vec::new();
+    for floors in sized(&[3, 6, 10, 20, 30, 40, 60, 80, 100][..], &[3, 40, 100]) {
+        let plan = try_load(POWER_CUT, &[&format!("let.floors={floors}")]).unwrap();
+        let mut lengths = on_two_threads(&seeds, |&seed| {
+            let result = run_plan(&plan, with_seed(seed));
+            // The fewest computers overload no server.
+            let Some(overload) = result.metric(OVERLOAD) else { return 0.0 };
+            assert!(!overload.is_lower_bound && overload.max < 7200.0, "{floors}: {overload:?}");
+            assert!(!result.warnings.concat().contains(SUSTAINED));
+            overload.max
+        });
+        lengths.sort_by(f64::total_cmp);
+        medians.push(f64::midpoint(lengths[(seeds.len() - 1) / 2], lengths[seeds.len() / 2]));
+    }
+    assert!(medians.is_sorted_by(|shorter, longer| shorter < longer), "{medians:?}");
+}
+
+#[test]
+fn the_storm_ends_even_if_all_computers_start_in_one_instant() {
+    let result = run_with(&POWER_CUT.replace("boot_takes = '30s..150s'", ""), &[]);
+    let overload = result.metric(OVERLOAD).unwrap();
+    assert!(!overload.is_lower_bound && overload.max < 7200.0, "{overload:?}");
+}
+
+#[test]
+fn a_load_that_sustains_itself_is_reported_with_both_rates() {
+    let result = run_with(POWER_CUT, &["let.floors=50", "host.wins.cpu.refresh=40ms"]);
+    assert!(result.metric(OVERLOAD).unwrap().is_lower_bound);
+    assert_contains(&result.warnings.concat(), &[SUSTAINED, "returned with 4,", "processed 1,500"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_storm_of_100_000_computers_on_one_server_never_ends() {
+    let result = run_with(POWER_CUT, &["let.floors=1000"]);
+    assert!(result.metric(OVERLOAD).unwrap().is_lower_bound);
+    assert_contains(&result.warnings.concat(), &[SUSTAINED]);
+}
+
+#[test]
+fn the_cost_of_a_refresh_is_an_assumption_of_an_overload() {
+    let is_assumed = |overrides: &[&str]| {
+        let overrides = [&["let.floors=6"], overrides].concat();
+        assumptions(POWER_CUT, &overrides).contains(&"`cpu.refresh`".to_string())
+    };
+    assert!(is_assumed(&[]) && !is_assumed(&[CHEAP_REFRESH]) && !is_assumed(&[LATER_WINDOWS]));
 }

@@ -88,7 +88,8 @@ fn a_client_that_no_other_server_answers_completes_no_failover() {
 
 #[test]
 fn an_acknowledgment_in_burst_mode_does_not_let_a_host_be_found() {
-    let result = run_with(STORM, &["host.wins.wins.burst_stores_later=false"]);
+    let slow = ["host.wins.wins.burst_stores_later=false", "host.wins.cpu.refresh=40ms"];
+    let result = run_with(STORM, &slow);
     assert_eq!(verdicts(&result), [Fail]);
     assert!(figure(&result, "client.register_time") < 5.0);
     let found = metric(&result, FOUND);

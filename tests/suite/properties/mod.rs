@@ -7,6 +7,7 @@ mod downtime;
 mod laws;
 mod oracle;
 mod outcomes;
+mod pushes;
 mod renaming;
 mod sites;
 mod weeks;

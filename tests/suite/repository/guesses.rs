@@ -298,18 +298,6 @@ const PREDICTIONS: [(&str, &str, &str, Reading); SHOWN] = [
         Reading::Holds("node 3 halts"),
     ),
     (
-        "service_restart_delay",
-        "cluster.prod",
-        "failover-cluster/partial-connectivity.toml",
-        Reading::Interval("event 1006", "event 1572"),
-    ),
-    (
-        "tries_failed_witness",
-        "cluster.prod",
-        "failover-cluster/failed-witness.toml fault.1.lasts=4min",
-        Reading::Seconds("cluster.app.total_downtime"),
-    ),
-    (
         "nbt.service_spacing",
         "host.*",
         "basics/two-hosts.toml",
@@ -320,6 +308,13 @@ const PREDICTIONS: [(&str, &str, &str, Reading); SHOWN] = [
         "host.wins-new",
         "kb/Q154410.toml",
         Reading::Requests("server.wins-new.queue_peak"),
+    ),
+    ("cpu.refresh", "host.wins-new", "kb/Q154410.toml", Reading::Seconds("wins.overload_time")),
+    (
+        "wins.foreign_tombstones_replace",
+        "host.spoke",
+        "kb/RAIW-3.2.4.1.toml",
+        Reading::Holds("tombstoned on the hub: the spoke keeps the record"),
     ),
 ];
 

@@ -66,8 +66,6 @@ enum Evidence {
 enum Finding {
     /// The measured value agrees.
     Agrees(String),
-    /// The measured values support only a part of the published claim.
-    InPart(String),
     /// The test with this name, in this file, asserts the published value.
     CheckedBy(&'static str, &'static str),
     NotModeled,
@@ -86,7 +84,6 @@ fn generated_comparison_with_published_figures_is_current() {
         };
         let (simulated, agrees) = match finding {
             Finding::Agrees(value) => (value, "yes"),
-            Finding::InPart(value) => (value, "**in part**"),
             Finding::CheckedBy(file, test) => {
                 assert!(read_file(file).contains(&format!("fn {test}(")), "{file} lacks {test}");
                 (format!("the same, in [`{test}`](../../../{file})"), "yes")
@@ -438,7 +435,7 @@ fn burst_limit() -> Finding {
     ))
 }
 
-/// The source gives no time for the recovery, so the row shows what speaks for the plan and what against it.
+/// The source gives no time for the recovery. Two hours are our choice.
 fn power_cut() -> Finding {
     let scenario = "title = 'the computers lose power'
         duration = '310min'
@@ -453,11 +450,11 @@ fn power_cut() -> Finding {
     let found = result.metric("client.time_until_found").expect("computers have started");
     assert!(found.n >= 20_000 && !found.is_lower_bound && found.max < 10.0, "{found:?}");
     let overload = result.metric("wins.overload_time").expect("the servers are overloaded");
-    assert!(overload.is_lower_bound, "the overload ends, so the page is out of date: {overload:?}");
-    Finding::InPart(format!(
-        "every computer can be found within {:.1} s of its start, but the servers are still overloaded when \
-         the run ends, 2 h after the power has returned",
-        found.max
+    assert!(!overload.is_lower_bound && overload.max < 7200.0, "{overload:?}");
+    Finding::Agrees(format!(
+        "every computer can be found within {:.1} s of its start, and the overload is over after {:.0} min",
+        found.max,
+        overload.max / 60.0
     ))
 }
 

@@ -101,6 +101,8 @@ fn datagrams() -> Vec<Sample> {
     let seek = format!("{TAG_BYTES} 0700000000000000 01 00 01 00");
     let status = ViewStatus { tag: TAG, members: nodes, admits: true, quarantine_ns: 9 };
     let view = format!("{TAG_BYTES} 0700000000000000 01 0900000000000000");
+    let report =
+        InterfaceReport { network: NetworkId(2), misses_receiver: true, reaches_gateway: false };
     let samples = samples! { Packet:
         packet(ClusterBody::Heartbeat { epoch: 5, members: 7 })
             => padded(1, "0500000000000000 0700000000000000", 58),
@@ -123,6 +125,7 @@ fn datagrams() -> Vec<Sample> {
         packet(ClusterBody::Seek(seeker)) => of(14, &seek),
         packet(ClusterBody::View(status)) => of(15, &view),
         packet(ClusterBody::Reset) => of(16, ""),
+        packet(ClusterBody::InterfaceReport(report)) => of(17, "020100"),
         packet(ClusterBody::Unknown { code: 77, bytes: b"later" }) => of(77, "6c61746572"),
     };
     has_every_kind("Body", ClusterBody::CODES, &samples, 5);

@@ -373,7 +373,7 @@ fn evaluate(
     let unfired = unfired.unwrap_or_default();
     warnings.extend(limit_warnings(plan, &observers.histories.hosts));
     warnings.extend_from_slice(&unfired);
-    warnings.extend(idle_faults_warning(plan, occurrences, &driver.action_state, world));
+    warnings.extend(idle_faults_warning(plan, occurrences, &driver.action_state, &harm, world));
     let approximations = approximations(plan);
     mark_assumed_metrics(&mut metric_caveats, &metrics, &approximations, plan);
     observers.probes.charts(&mut series);

@@ -139,9 +139,12 @@ pub struct ClockKeys {
 #[derive(Keys)]
 #[keys(table = "a processor")]
 pub struct CpuKeys {
-    /// The time to process a name registration or refresh. Default: `40ms` up to Windows 2000, whose
+    /// The time to process a name registration. Default: `40ms` up to Windows 2000, whose
     /// Resource Kit gives 1,500 a minute; for later versions and Samba `1ms`, which is a guess.
     pub registration: Option<SimDuration>,
+    /// The time to process a refresh that changes only a time stamp. Any other takes as long as a
+    /// registration. Default: a twelfth of `registration`, which is a guess.
+    pub refresh: Option<SimDuration>,
     /// The time to process a name release.
     #[key(default = "1ms")]
     pub release: SimDuration,

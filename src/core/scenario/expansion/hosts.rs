@@ -107,14 +107,14 @@ fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
         lines.push(format!("clock drift {}", pair(group.clock.drift_ppb, ppm)));
     }
     let GroupPlan { cpu, disk, .. } = group;
-    let CpuConfig { registration, query, .. } = *cpu;
-    let default_cpu = CpuConfig { registration, query, ..*DEFAULT_CPU };
+    let CpuConfig { registration, refresh, query, .. } = *cpu;
+    let default_cpu = CpuConfig { registration, refresh, query, ..*DEFAULT_CPU };
     if *cpu != default_cpu || group.given_times != GivenTimes::default() {
-        let [registration, release, query, replication] =
-            [cpu.registration, cpu.release, cpu.query, cpu.replication].map(time);
+        let [registration, refresh, release, query, replication] =
+            [cpu.registration, cpu.refresh, cpu.release, cpu.query, cpu.replication].map(time);
         lines.push(format!(
-            "processor: registration {registration}, release {release}, query {query}, \
-             replication {replication}; queues hold {} changes and {} queries",
+            "processor: registration {registration}, refresh {refresh}, release {release}, \
+             query {query}, replication {replication}; queues hold {} changes and {} queries",
             cpu.name_changes_max, cpu.queries_max
         ));
     }

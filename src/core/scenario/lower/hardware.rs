@@ -24,17 +24,34 @@ pub fn disk_params(keys: &DiskKeys) -> DiskParams {
 }
 
 pub(super) fn cpu_config(keys: &CpuKeys) -> CpuConfig {
-    let CpuKeys { registration, release, query, replication, name_changes_max, queries_max } =
-        *keys;
+    let CpuKeys {
+        registration,
+        refresh: _,
+        release,
+        query,
+        replication,
+        name_changes_max,
+        queries_max,
+    } = *keys;
     // These are guesses. A protocol that knows better calls `WorldPlan::set_default_times`.
     let registration = registration.unwrap_or(SimDuration::from_millis(1));
     let query = query.unwrap_or(SimDuration::from_micros(300));
+    let refresh = given_times(keys).refresh_for(registration);
     let other = query;
-    CpuConfig { registration, release, query, replication, other, name_changes_max, queries_max }
+    CpuConfig {
+        registration,
+        refresh,
+        release,
+        query,
+        replication,
+        other,
+        name_changes_max,
+        queries_max,
+    }
 }
 
 pub(super) fn given_times(keys: &CpuKeys) -> GivenTimes {
-    GivenTimes { registration: keys.registration, query: keys.query }
+    GivenTimes { registration: keys.registration, refresh: keys.refresh, query: keys.query }
 }
 
 pub(super) fn clock_plan(keys: &ClockKeys) -> ClockPlan {

@@ -202,6 +202,11 @@ impl HarmLog {
         HarmLog { kind, title, metric: Some(metric), periods: Vec::new(), lost_changes, spells }
     }
 
+    /// Returns `true` if some of the harm was done after `time`.
+    pub fn has_harm_after(&self, time: SimTime) -> bool {
+        self.spells.last().is_some_and(|spell| spell.time.end > time)
+    }
+
     /// Names the metric that has the lengths of the periods.
     #[must_use]
     pub fn measured_by(self, metric: String) -> HarmLog {

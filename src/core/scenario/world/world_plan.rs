@@ -236,10 +236,24 @@ pub struct GroupPlan {
 /// The processing times that a scenario gives for a host. `None` stands for the default.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct GivenTimes {
-    /// The time of a name registration or refresh.
+    /// The time of a name registration.
     pub registration: Option<SimDuration>,
+    /// The time of a refresh that changes only a time stamp.
+    pub refresh: Option<SimDuration>,
     /// The time of a name query.
     pub query: Option<SimDuration>,
+}
+
+impl GivenTimes {
+    /// Returns the time of a refresh on a host that needs `registration` for a registration.
+    ///
+    /// No figure is published. At the cost of a registration, the refreshes that burst handling causes keep
+    /// a server of 10,000 computers overloaded for good, although the source of its speed calls it adequate.
+    /// Computers that start in one instant return in waves, of which only those get a full lifetime that are
+    /// answered before they ask again. A twelfth ends these waves within two hours, with some margin.
+    pub(crate) fn refresh_for(self, registration: SimDuration) -> SimDuration {
+        self.refresh.unwrap_or(registration / 12)
+    }
 }
 
 impl GroupPlan {
@@ -338,6 +352,7 @@ impl WorldPlan {
     ) {
         let group = &mut self.groups[self.hosts[host.index()].group.index()];
         group.cpu.registration = group.given_times.registration.unwrap_or(registration);
+        group.cpu.refresh = group.given_times.refresh_for(group.cpu.registration);
         group.cpu.query = group.given_times.query.unwrap_or(query);
     }
 

@@ -254,6 +254,12 @@ impl HostContext<'_> {
         self.world.net.is_interface_up(adapter)
     }
 
+    /// Returns whether the gateway of the subnet of `adapter` replies to a ping, or `None` if there is none.
+    pub fn ping_gateway(&mut self, adapter: InterfaceId) -> Option<bool> {
+        let now = self.sim_time();
+        self.world.net.pings_router(adapter, now)
+    }
+
     /// Brings one of the host's adapters up or down.
     pub fn set_adapter_up(&mut self, adapter: InterfaceId, works: bool) {
         self.world.net.set_interface_up(adapter, works);

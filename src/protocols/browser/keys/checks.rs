@@ -180,8 +180,7 @@ fn warn_unused_keys(builder: &mut PlanBuilder<'_>, host: HostId, keys: &BrowserK
 
 /// Reports two PDCs in one domain.
 ///
-/// This is an error if both run a browser from the start. Otherwise it is a warning, because a name
-/// resolution scenario may be about exactly this conflict.
+/// This is only a warning: a scenario may be about the conflict, and Samba's guide describes such a standby.
 fn two_primaries(builder: &mut PlanBuilder<'_>) {
     let plan = &builder.plan;
     let mut first = SortedMap::new();
@@ -207,16 +206,8 @@ fn two_primaries(builder: &mut PlanBuilder<'_>) {
             if nbt.role == Role::PrimaryController { "PDC" } else { "domain master browser" };
         let diagnostic =
             Diagnostic::new(span, format!("`{one}` and `{two}` are both the {what} of {of}"))
-                .hint(format!("only one host can hold the name {of}<1B>"))
-                .note(
-                    "to simulate this conflict, set `boot = \"off\"` on one host and switch it on \
-                     in a step",
-                );
-        if is_master(other) && is_master(host) {
-            builder.out.add(diagnostic);
-        } else {
-            builder.out.warn(diagnostic);
-        }
+                .hint(format!("only one host can hold the name {of}<1B>"));
+        builder.out.warn(diagnostic);
     }
 }
 

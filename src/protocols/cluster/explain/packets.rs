@@ -127,6 +127,10 @@ fn describe_packet(
         }
         ClusterBody::View(view) => ("offer", format!("its view of the cluster (tag {})", view.tag)),
         ClusterBody::Reset => ("connection reset", "a connection reset".into()),
+        ClusterBody::InterfaceReport(report) => {
+            let verb = if report.reaches_gateway { "answers" } else { "does not answer" };
+            ("interface report", format!("a report that the gateway {verb} its pings"))
+        }
         ClusterBody::Ballot(ballot) => return Some(describe_ballot(ballot)),
         ClusterBody::Join(_) => ("join", "a join request".into()),
         ClusterBody::Refusal { error } => ("refusal", format!("a join refusal: {error}")),
@@ -392,6 +396,11 @@ fn body_fields(body: &ClusterBody<'_>, out: &mut PacketFields) {
             .field("Members", nodes(view.members.bits()))
             .field("Admits the receiver", view.admits),
         ClusterBody::Reset => out.heading(1, "Connection reset"),
+        ClusterBody::InterfaceReport(report) => out
+            .heading(1, "Interface report")
+            .field("Network", report.network.0)
+            .field("Misses the receiver", report.misses_receiver)
+            .field("Reaches the gateway", report.reaches_gateway),
         ClusterBody::Poison { epoch, members } => {
             out.heading(1, "Poison packet").field("Epoch", epoch).field("Members", nodes(*members))
         }

@@ -247,6 +247,11 @@ impl ObservedCluster {
                     Vec::new(),
                 )
             }
+            ClusterObservation::GatewayUnanswered(_) => Annotation::new(
+                Decision,
+                "considers its interface failed: the gateway answers only another node".into(),
+                Vec::new(),
+            ),
             ClusterObservation::ShutdownTimedOut => Annotation::new(
                 Decision,
                 "terminates its resources: the time for the shutdown is over".into(),

@@ -48,6 +48,7 @@ enum Guess {
     Pruning,
     PruningOrder,
     IsolatedOwner,
+    GatewayPing,
     LastNodeNeedsWitness,
     TriesFailedWitness,
     WitnessRestart,
@@ -138,6 +139,9 @@ impl Guesses {
             }
             Down(Halted(HaltReason::NoNetwork)) => {
                 self.used.insert(Guess::IsolatedOwner);
+            }
+            Observed(ClusterObservation::GatewayUnanswered(_)) => {
+                self.used.insert(Guess::GatewayPing);
             }
             Observed(VotesAssigned { weights, rule: Some(rule) }) => {
                 self.tie = Tie::of(weights, rule, config);
@@ -320,6 +324,11 @@ impl Guess {
                 ClusterProfile::ISOLATED_OWNER_YIELDS,
                 "false",
                 "a node without a network keeps claiming the witness",
+            ),
+            Guess::GatewayPing => set(
+                ClusterProfile::PINGS_GATEWAY,
+                "false",
+                "this version does not find out whose adapter has failed",
             ),
             Guess::RestartPeriod => set(
                 ClusterProfile::RESTART_PERIOD,

@@ -49,6 +49,11 @@ impl ClusterHost {
                         cx.send(card, &header, out.bytes(bytes));
                     }
                 }
+                ClusterOutput::Ping { network } => {
+                    let result = self.card(network).and_then(|(card, _)| cx.ping_gateway(card));
+                    let answer = |is_answered| ClusterInput::Pinged { network, is_answered };
+                    self.answers.extend(result.map(answer));
+                }
                 ClusterOutput::Scsi { ticket, disk, command } => {
                     self.scsi(ticket, disk, command, cx)
                 }

@@ -186,7 +186,8 @@ struct CutKeys<'a> {
     /// The nodes whose adapters are disconnected. Default: all nodes.
     #[key(kind = Hosts)]
     nodes: Option<&'a Item>,
-    /// The direction in which packets are dropped, as seen from the node.
+    /// The direction in which packets are dropped, as seen from the node. With `in` or `out`, the adapter is
+    /// deaf or mute, but keeps its link.
     #[key(default = "both")]
     way: Direction,
 }

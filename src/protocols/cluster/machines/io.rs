@@ -120,6 +120,13 @@ pub enum ClusterInput<'a> {
         /// Whether the adapter is working.
         works: bool,
     },
+    /// The result of a [`ClusterOutput::Ping`].
+    Pinged {
+        /// The network whose gateway was pinged.
+        network: NetworkId,
+        /// Whether the gateway has replied.
+        is_answered: bool,
+    },
     /// A SCSI command completed.
     Scsi {
         /// The command's ticket.
@@ -170,6 +177,11 @@ pub enum ClusterOutput {
         to: Ipv4Addr,
         /// The UDP payload.
         bytes: ByteRange,
+    },
+    /// Ping the gateway of a network. If the network has none, no result arrives.
+    Ping {
+        /// The network to send on.
+        network: NetworkId,
     },
     /// Issue a SCSI command.
     Scsi {
@@ -692,6 +704,8 @@ pub enum ClusterObservation {
     Members(NodeSet),
     /// The given members have been silent for too long.
     Silent(NodeSet),
+    /// The gateway of this network answers a peer but not this node, whose interface has therefore failed.
+    GatewayUnanswered(NetworkId),
     /// After a regroup, this node is the locker (the node that orders global updates) and is about
     /// to bring the members up to date. Every member has reported the last update that it applied.
     Repairs {

@@ -276,6 +276,13 @@ profile! {
     /// Whether a link failure causes the adapter's IP Address resources to fail (Q257925).
     detects_link_failure: bool = from(W2k, 0);
 
+    /// Whether nodes that miss each other's heartbeats on a network for clients ping its gateway, to find
+    /// out whose adapter has failed (KB 242600).
+    ///
+    /// The IP Address resources then fail on a node that gets no reply while another gets one. For
+    /// failover clusters, from Server 2008 R2 on, this is a guess.
+    pings_gateway: bool = from(W2k, 0);
+
     /// Which partition survives a split: the one that wins the quorum, or the one with a majority
     /// of the previous members.
     survival: SurvivalRule = SurvivalRule::QuorumOwner;

@@ -369,6 +369,9 @@ impl NetbiosNameService {
         if work == Some(CpuWork::Registration)
             && let (Some(wins), Some(name)) = (self.wins(), peek_name(bytes))
         {
+            if wins.core().is_plain_refresh(from, bytes, cx.now().wall) {
+                return Some(CpuWork::Refresh);
+            }
             // In a large table the lookup is a cache miss, which can overlap with other events.
             wins.core().names.prefetch(&name, &ScopeId::none());
         }

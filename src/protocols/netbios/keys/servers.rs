@@ -4,7 +4,8 @@
 use super::assignments::{Assignee, NameAssignment};
 use crate::machines::nameserver::SetupCache;
 use crate::machines::wins::{
-    PullPartner, PushPartner, StaticMapping, StaticType, WinsProfile, WinsVersion, parse_lmhosts,
+    Listing, PeerRequest, PullPartner, PushPartner, StaticMapping, StaticType, WinsProfile,
+    WinsVersion, admits_peer, parse_lmhosts,
 };
 use std::fmt;
 use std::net::Ipv4Addr;
@@ -78,6 +79,18 @@ impl WinsPlan {
     /// Returns `true` if this server is configured to notify `server`.
     pub(super) fn pushes_to(&self, server: HostId) -> bool {
         self.push_to.iter().any(|push| push.host == server)
+    }
+
+    /// Returns `true` if this server answers the pulls of `server`.
+    pub fn serves(&self, server: HostId) -> bool {
+        self.admits(server, PeerRequest::Pull)
+    }
+
+    /// Returns `true` if this server accepts `request` from `server`.
+    pub(super) fn admits(&self, server: HostId, request: PeerRequest) -> bool {
+        let is_pulled = self.pulls_from(server);
+        let is_notified = self.pushes_to(server);
+        admits_peer(&self.profile, Listing { is_pulled, is_notified }, request)
     }
 }
 

@@ -97,6 +97,7 @@ impl ImportedNetwork {
                 && server.owners.is_none()
                 && server.partners_at.is_none()
                 && server.pull_from.is_empty()
+                && !self.lists_only_reverse(own, hub)
             {
                 self.guess_pull(own, hub, "WINS servers in one network usually replicate");
             }
@@ -148,18 +149,33 @@ impl ImportedNetwork {
     /// Adds a guessed replication link over which the server `own` pulls from the server `from`.
     ///
     /// The reverse link is added too, unless the database of `from` shows that replication is
-    /// one-way.
+    /// one-way. No link is added that the configuration of one end rules out.
     fn guess_pull(&mut self, own: Ipv4Addr, from: Ipv4Addr, why: &'static str) {
         let has = |at, owner| self.servers[&at].owners.as_ref().map(|all| all.contains(&owner));
         let is_one_way = has(from, own) == Some(false) && has(own, own) == Some(true);
         let links = [(own, from), (from, own)];
         for &(puller, source) in if is_one_way { &links[..1] } else { &links } {
+            if self.lists_only_reverse(puller, source) {
+                continue;
+            }
             self.server(puller).pull_from.entry(source).or_default();
             self.server(source).push_to.entry(puller).or_default();
+            for server in [own, from] {
+                self.machine(server).guessed.insert("partners", why);
+            }
         }
-        for server in [own, from] {
-            self.machine(server).guessed.insert("partners", why);
-        }
+    }
+
+    /// Returns `true` if the configuration of either server has the other only for the direction in which
+    /// `source` pulls from `puller`.
+    fn lists_only_reverse(&self, puller: Ipv4Addr, source: Ipv4Addr) -> bool {
+        let configured =
+            |address| self.servers.get(&address).filter(|own| own.partners_at.is_some());
+        configured(source).is_some_and(|server| {
+            server.pull_from.contains_key(&puller) && !server.push_to.contains_key(&puller)
+        }) || configured(puller).is_some_and(|server| {
+            server.push_to.contains_key(&source) && !server.pull_from.contains_key(&source)
+        })
     }
 
     /// Returns the servers whose records replicate, directly or indirectly, to the server `own`.
@@ -195,7 +211,7 @@ impl ImportedNetwork {
 }
 
 /// Limits the update count or pull interval that the server `own` has for its partner `other`.
-/// `counts` is the range of valid update counts. Returns a description of the change, if any.
+/// `counts` is the range of valid update counts besides 0. Returns a description of the change, if any.
 fn clamp_setting(
     value: &mut SettingValue,
     counts: &RangeInclusive<u64>,
@@ -203,7 +219,7 @@ fn clamp_setting(
     other: Ipv4Addr,
 ) -> Option<String> {
     match *value {
-        SettingValue::Number(count) if !counts.contains(&count) => {
+        SettingValue::Number(count) if count != 0 && !counts.contains(&count) => {
             let limit = count.clamp(*counts.start(), *counts.end());
             *value = SettingValue::Number(limit);
             Some(format!(

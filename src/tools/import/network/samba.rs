@@ -86,11 +86,6 @@ impl ImportedNetwork {
                     culprit.is_none()
                 });
             }
-            // Without an update count, an entry in `push_to` only suggests notifications.
-            server.push_to.retain(|other, settings| {
-                let is_listed = server.pull_from.get(other).is_some_and(|pull| !pull.is_empty());
-                server.software.is_none() || !settings.is_empty() || !is_listed
-            });
         }
         self.findings.caveats.extend(listed.iter().map(|address| {
             format!("{address} runs nmbd, which cannot replicate, but is listed as a partner")

@@ -308,8 +308,5 @@ impl Replication {
 fn pull_interval(site: &Site, to: HostId, from: HostId) -> Option<SimDuration> {
     let (puller, source) = (site.plan.wins_of(to)?, site.plan.wins_of(from)?);
     let interval = puller.pull_from.iter().find(|pull| pull.host == from)?.settings.interval?;
-    let is_admitted = !source.profile.only_configured_partners
-        || source.push_to.iter().any(|push| push.host == to)
-        || source.pull_from.iter().any(|pull| pull.host == to);
-    (is_admitted && !puller.profile.only_domain_names).then_some(interval)
+    (source.serves(to) && !puller.profile.only_domain_names).then_some(interval)
 }

@@ -40,6 +40,10 @@ impl ImportedNetwork {
         }
         self.write_partners(&server.pull_from, &server.push_to, page);
         page.mark_guessed(machine.guess("partners"));
+        // Only a configuration shows that an entry is missing.
+        if server.partners_at.is_some() && !server.pull_from.keys().eq(server.push_to.keys()) {
+            page.set(WinsProfile::ADMITS_BY_DIRECTION, SettingValue::Flag(true));
+        }
         let is_alone = server.pull_from.is_empty() && server.push_to.is_empty();
         page.list(ServerKeys::PERSONA_NON_GRATA, server.persona_non_grata.iter().map(toml_string));
         for (key, (_, value)) in &server.settings {

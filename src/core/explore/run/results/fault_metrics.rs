@@ -29,11 +29,13 @@ pub(crate) struct EndedRun<'a> {
 }
 
 /// Returns a warning about the faults that occurred, but touched nothing, such as a filter for a port that
-/// no simulated service uses. A run that passes says nothing about such a fault.
+/// no simulated service uses. A run that passes says nothing about such a fault. A fault that may have
+/// a part in some of the `harm` is not named.
 pub(crate) fn idle_faults_warning(
     plan: &Plan,
     occurrences: &[Occurrence],
     actions: &ActionState,
+    harm: &[HarmLog],
     world: &World,
 ) -> Option<String> {
     let is_used = |&host: &HostId| {
@@ -41,15 +43,24 @@ pub(crate) fn idle_faults_warning(
             || plan.group_of(host).use_servers
             || plan.workloads.iter().any(|entry| host.index_in(&entry.workload.hosts).is_some())
     };
+    // A host that neither serves nor is a client can still be a master browser, or hold a name.
+    let of_any_host = harm.iter().filter(|log| {
+        use HarmKind::{Connections, Downtime, Failover, Overload};
+        !matches!(log.kind, Connections | Downtime | Failover | Overload)
+    });
     let mut is_idle = SortedMap::new();
     for occurrence in occurrences.iter().filter(|occurrence| occurrence.took_effect()) {
         let hits_no_packet =
             occurrence.packets_hit(actions, world).is_some_and(|hit| hit.count == 0);
         // An assumed client sends no packets, and a stopped host may be missed without any.
-        *is_idle.entry(occurrence.fault.index()).or_insert(true) &= hits_no_packet
-            && occurrence.cut_off.is_empty()
-            && (occurrence.acts_on_network() && !occurrence.stops_hosts
-                || !occurrence.hosts.iter().any(is_used));
+        let may_be_missed = if occurrence.acts_on_network() && !occurrence.stops_hosts {
+            harm.iter().flat_map(|log| &log.periods).any(|period| period.0 == occurrence.from)
+        } else {
+            occurrence.hosts.iter().any(is_used)
+                || of_any_host.clone().any(|log| log.has_harm_after(occurrence.from))
+        };
+        *is_idle.entry(occurrence.fault.index()).or_insert(true) &=
+            hits_no_packet && occurrence.cut_off.is_empty() && !may_be_missed;
     }
     let mut labels = Vec::new();
     for (index, is_idle) in is_idle {

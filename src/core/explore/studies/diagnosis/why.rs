@@ -159,7 +159,7 @@ impl Diagnosis<'_> {
     }
 
     /// Drops the causes that name a fault which reruns have cleared of `incident`. If that leaves no cause,
-    /// the run without those faults is investigated instead.
+    /// the run without those faults is investigated instead. A failure keeps its causes if that finds none.
     fn keep_causes_of_needed_faults(
         &self,
         incident: &Incident,
@@ -192,9 +192,13 @@ impl Diagnosis<'_> {
             Some(other) => {
                 let names = without.iter().map(|&own| format!("`{}`", self.plan.label_of(own)));
                 let condition = format!("without {}", abbreviate_list(names));
-                findings.causes = Diagnosis { without, ..other }.causes()?.causes;
-                for cause in &mut findings.causes {
+                let mut causes = Diagnosis { without, ..other }.causes()?.causes;
+                for cause in &mut causes {
                     mark_as_hypothetical(cause, &condition, &[]);
+                }
+                // A check can fail for one reason with the faults, and for an unknown one without them.
+                if !causes.is_empty() || incident.kind != HarmKind::Failure {
+                    findings.causes = causes;
                 }
             }
             None => findings.causes.clear(),

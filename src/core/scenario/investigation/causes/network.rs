@@ -402,15 +402,23 @@ pub(super) fn degraded(
         RuleScope::Everything => true,
         RuleScope::Subnet(subnet) => ends.iter().any(|end| end.subnet == subnet),
         RuleScope::Link(link) => route.needs_link(plan, link),
-        RuleScope::Host(host) | RuleScope::Sent(host, _) | RuleScope::Received(host, _) => {
-            ends.iter().any(|end| end.host == Some(HostId(host.0)))
+        RuleScope::Host(host) => ends.iter().any(|end| end.host == Some(HostId(host.0))),
+        RuleScope::Sent(host, subnet) | RuleScope::Received(host, subnet) => {
+            ends.iter().any(|end| end.host == Some(HostId(host.0)) && end.subnet == subnet)
         }
     };
     let impairs = |effect: &RuleEffect, has_acted: bool| {
         let RuleEffect::Impair { scope, impairment } = *effect else { return None };
+        let hits_only_replies = match scope {
+            RuleScope::Sent(host, _) => route.from.host != Some(HostId(host.0)),
+            RuleScope::Received(host, _) => route.to.host != Some(HostId(host.0)),
+            _ => false,
+        };
         let (code, predicate) = match impairment {
             Impairment::Loss(rate) | Impairment::Corrupt(rate) if is_heavy(rate) => {
-                ("network.loss-fault", "are lost")
+                let lost =
+                    if hits_only_replies { "arrive, but the replies are lost" } else { "are lost" };
+                ("network.loss-fault", lost)
             }
             // Even rare bursts defeat retransmissions.
             Impairment::Bursts(_) => ("network.loss-fault", "are lost in a burst"),

@@ -7,10 +7,11 @@ use super::{LOOPBACK, NETWORK_EVENT, Network};
 use crate::net::arp::{ArpAging, ArpCaches, ArpConfig, ArpUse, NextHop, OfflineAddresses};
 use crate::net::capture::Station;
 use crate::net::counters::DropCause;
+use crate::net::outage::Carrier;
 use crate::net::packet::{HopTarget, PacketHeader, TcpSegment, Transport};
 use crate::net::rules::PacketAttributes;
 use crate::net::stream::reset_for_unknown_stream;
-use crate::net::topology::{ArpTracking, InterfaceId, RouterId, SubnetId};
+use crate::net::topology::{ArpTracking, Interface, InterfaceId, RouterId, SubnetId};
 use std::net::Ipv4Addr;
 use winstorm_base::{ActorId, Scheduler, SimDuration, SimTime, SortedMap, SortedSet};
 
@@ -19,6 +20,9 @@ const RESOLUTION_TAKES: SimDuration = SimDuration::from_secs(3);
 
 /// The number of requests with which a host probes for an address (RFC 5227 section 1.1, `PROBE_NUM`).
 const PROBES: usize = 3;
+
+/// The number of echo requests that make one test of a router. No source gives it.
+const PINGS: usize = 3;
 
 /// The ARP state of a network.
 #[derive(Clone, Default)]
@@ -187,6 +191,34 @@ impl Network {
         })
     }
 
+    /// Returns whether a router on the subnet of `interface` replies to one of three pings from there, or
+    /// `None` if the subnet has no router. The pings take no time, and appear in no capture.
+    pub(crate) fn pings_router(&mut self, interface: InterfaceId, now: SimTime) -> Option<bool> {
+        let own = self.interfaces[interface.0 as usize];
+        let routers = &self.subnets[own.subnet.index()].routers;
+        if routers.is_empty() {
+            return None;
+        }
+        if !own.is_live() {
+            return Some(false);
+        }
+        let failure_of = |router: RouterId| {
+            let carriers = [Carrier::Router(router), Carrier::Attachment(router, own.subnet)];
+            carriers.into_iter().find(|&carrier| self.outages.severity(carrier) != 0)
+        };
+        let Some(router) = routers.iter().copied().find(|&router| failure_of(router).is_none())
+        else {
+            for failure in Vec::from_iter(routers.iter().copied().filter_map(failure_of)) {
+                self.outages.count(failure);
+            }
+            return Some(false);
+        };
+        let gateway = Interface { host: self.routers[router.index()].actor, ..own };
+        let is_answered =
+            |_| self.delivers(own, gateway, false, now) && self.delivers(gateway, own, false, now);
+        Some((0..PINGS).any(is_answered))
+    }
+
     /// Exposes one ARP packet to the faults, and returns `true` if it arrives.
     fn delivers_arp(
         &mut self,
@@ -196,6 +228,17 @@ impl Network {
         now: SimTime,
     ) -> bool {
         let [from, to] = [from, to].map(|id| self.interfaces[id.0 as usize]);
+        self.delivers(from, to, is_broadcast, now)
+    }
+
+    /// Exposes one packet without a port to the faults, and returns `true` if it arrives.
+    fn delivers(
+        &mut self,
+        from: Interface,
+        to: Interface,
+        is_broadcast: bool,
+        now: SimTime,
+    ) -> bool {
         // A filter of all broadcasts stops a request, but one of certain ports does not.
         let packet = PacketAttributes {
             port: Some((0, is_broadcast)),

@@ -20,6 +20,8 @@ const PROMOTION_WAIT: SimDuration = SimDuration::from_millis(43_300);
 /// If this many backup browsers are configured to always maintain a list, the master promotes no
 /// further backups (NT 4.0 Resource Kit).
 const PERMANENT_BACKUPS_ENOUGH: usize = 3;
+/// The longest interval between the announcements of a server (MS-BRWS 3.2.6).
+const INHERITED_BACKUPS_KEPT: SimDuration = SimDuration::from_mins(12);
 
 impl BrowserContext<'_> {
     /// Adds, refreshes or removes the list entry for an announcement.
@@ -101,12 +103,36 @@ impl BrowserContext<'_> {
         self.promote_backup();
     }
 
+    /// Makes the backup browsers in the list of a new master its own (MS-BRWS 3.3.6).
+    ///
+    /// A fetched list does not show which of them are on this subnet. They are therefore named to clients
+    /// only for as long as they may need to announce themselves, and do not count until they have.
+    pub(crate) fn inherit_backups(&mut self) {
+        let mut backups = Vec::new();
+        for entry in self.servers().entries() {
+            if entry.server_type.contains(ServerType::BACKUP_BROWSER)
+                && !entry.server_type.contains(ServerType::MASTER_BROWSER)
+                && entry.name != self.host.name
+            {
+                backups.push(entry.name);
+            }
+        }
+        backups.truncate(u8::MAX.into());
+        self.own.backups = backups;
+        self.own.inherited_until = self.clock + INHERITED_BACKUPS_KEPT;
+    }
+
+    /// Returns the entries of the backups that have announced themselves to this master.
+    fn local_backups(&self) -> impl Iterator<Item = &BrowseEntry> {
+        let entries = self.own.backups.iter().filter_map(|&backup| self.servers().get(backup));
+        entries.filter(|entry| entry.is_local())
+    }
+
     fn lacks_backup(&self) -> bool {
         let servers = self.servers();
-        let backups = self.own.backups.iter().filter_map(|&backup| servers.get(backup));
-        let promoted = backups.filter(|entry| entry.is_potential_browser()).count();
+        let promoted = self.local_backups().filter(|entry| entry.is_potential_browser()).count();
         let wanted = 1 + servers.local_count() / self.profile.servers_per_backup.max(1);
-        self.own.backups.len() - promoted < PERMANENT_BACKUPS_ENOUGH
+        self.local_backups().count() - promoted < PERMANENT_BACKUPS_ENOUGH
             && (promoted as u32) < wanted.min(self.profile.backups_max.into())
     }
 
@@ -124,6 +150,12 @@ impl BrowserContext<'_> {
 
     /// Answers a client's backup list request with this browser's name and those of its backups.
     pub(crate) fn send_backup_list(&mut self, count: u8, token: u32, message: &MailslotMessage) {
+        if self.clock > self.own.inherited_until {
+            let servers = &self.own.lists[ListKind::Servers as usize];
+            self.own
+                .backups
+                .retain(|&backup| servers.get(backup).is_some_and(BrowseEntry::is_local));
+        }
         let limit =
             if self.servers().local_count() < self.profile.alone_below { 1 } else { count.max(1) };
         let all = std::iter::once(&self.host.name).chain(&self.own.backups).take(limit.into());

@@ -266,6 +266,7 @@ impl BrowserContext<'_> {
             }
             return;
         }
+        self.inherit_backups();
         self.end_search();
         self.cancel(Timer::Search);
         // A former backup keeps its list and requests no announcements (MS-BRWS note 34).

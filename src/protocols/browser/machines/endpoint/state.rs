@@ -240,6 +240,8 @@ pub(crate) struct Endpoint {
     pub lists: [BrowseList; 2],
     /// The backup browsers known to a master.
     pub backups: Vec<NetbiosName>,
+    /// The time until which `backups` may have servers that have not announced themselves to this master.
+    pub inherited_until: SimTime,
     /// The master that a backup fetches from.
     pub master: Option<NetbiosName>,
     /// The number of consecutive failed fetches from `master`.

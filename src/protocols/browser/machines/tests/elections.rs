@@ -128,6 +128,23 @@ fn a_backup_replaces_a_dead_master_and_keeps_its_list() {
     assert!(!bench.hosts[1].1.as_ref().unwrap().is_domain_master());
 }
 
+// browser rule: backup/inherited
+#[test]
+fn a_new_master_names_the_backups_that_it_knows() {
+    let mut bench = Bench::of(&[(Nt40, PrimaryController)]);
+    for _ in 0..3 {
+        bench.add(Nt40, BackupController).wait(60);
+    }
+    bench.wait(3600).input(0, BrowserInput::Runs(false)).wait(30);
+    let [master] = bench.with_role(Master)[..] else { panic!("{:?}", bench.with_role(Master)) };
+
+    bench.sent.clear();
+    bench.inject(name("LAB", 0x1D), GetBackupListRequest { count: 4, token: 7 });
+    let responses = bench.frames(master, FrameKind::GetBackupListResponse);
+    let [GetBackupListResponse { names, .. }] = responses[..] else { panic!("{responses:?}") };
+    assert_eq!(names.iter().count(), 3);
+}
+
 // browser rule: election/two-masters, election/yields-to-controller, election/pdc-stays, event/8003
 #[test]
 fn a_master_reacts_to_a_rival_according_to_their_domain_roles() {

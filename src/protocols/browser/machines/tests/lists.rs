@@ -176,7 +176,8 @@ fn a_client_asks_again_when_its_three_browsers_have_failed() {
     assert_eq!(bench.frames(4, FrameKind::GetBackupListRequest).len(), 1);
     bench.add(Nt40, Server).wait(10);
     (0..4).rev().for_each(|n| _ = bench.input(n, BrowserInput::Runs(false)));
-    let before = bench.wait(60).connects;
+    // By then, the new master has forgotten the backups that it had inherited.
+    let before = bench.wait(800).connects;
     assert!(bench.browse(4).is_ok());
     assert_eq!(bench.frames(4, FrameKind::GetBackupListRequest).len(), 2);
     assert_eq!(bench.connects - before, 4);

@@ -142,10 +142,25 @@ impl Case<'_, '_> {
         failed: &str,
     ) -> Option<Reported> {
         let node = event.node;
+        let name = &self.plan.config.networks[usize::from(network.0)].name;
+        let config = &self.plan.config;
+        let is_neighbor = |peer: NodeId| {
+            let addresses = config.node(peer).map_or(&[][..], |peer| &peer.addresses);
+            addresses.get(usize::from(network.0)).is_some_and(Option::is_some)
+        };
+        let has_pinged = |own: NodeEvent| own.is(ClusterObservation::GatewayUnanswered(network));
+        let is_alone = !config.node_ids().any(|peer| peer != node && is_neighbor(peer));
+        let reason = if is_alone {
+            format!("the node is alone on network {name} and reaches no other node from there")
+        } else if self.history.up_to(event).on(node).any(has_pinged) {
+            format!(
+                "the gateway of network {name} answers the pings of another node but not its own"
+            )
+        } else {
+            format!("the node reaches no other node from network {name}")
+        };
         let summary = format!(
-            "{failed}: the node is alone on network {} and reaches no other node from there, so the cluster \
-             counts its interface as failed (event 1127).",
-            self.plan.config.networks[usize::from(network.0)].name
+            "{failed}: {reason}, so the cluster counts its interface as failed (event 1127)."
         );
         self.event(node, "cluster.interface-failed", summary);
         for peer in self.plan.config.node_ids().filter(|&peer| peer != node) {
@@ -205,7 +220,12 @@ impl Case<'_, '_> {
     }
 
     /// Returns a question about the heartbeats from `node` to each address of `peer` just before `until`.
-    fn heartbeats_to(&self, node: NodeId, peer: NodeId, until: SimTime) -> Vec<Unreachable> {
+    pub(super) fn heartbeats_to(
+        &self,
+        node: NodeId,
+        peer: NodeId,
+        until: SimTime,
+    ) -> Vec<Unreachable> {
         let config = &self.plan.config;
         let before = |at: SimTime| {
             SimTime(at.0.saturating_sub(HeartbeatTiming::removal_time(config, node).0))

@@ -5,8 +5,9 @@
 //! recorded [`history`](crate::history). An outage ([`groups`]) is divided into [`waits`], for the nodes
 //! ([`nodes`]), the choice of an owner ([`owners`]) and the resources ([`resources`], [`failures`]). The
 //! path of a registry change is in [`checkpoints`]. What only failover clusters have is in [`membership`]
-//! and [`quorum`].
+//! and [`quorum`]. [`adapters`] says why a group stays where its clients cannot reach it.
 
+mod adapters;
 mod case;
 mod checkpoints;
 mod failures;

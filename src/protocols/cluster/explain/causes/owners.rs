@@ -2,8 +2,9 @@
 //!
 //! [`Case::wrong_owner`] says why the group left the wanted node, if it has been there. It then reports the
 //! first of these causes that applies: the wanted node cannot take the group, the group is not online
-//! anywhere, a move was refused, a failure did not move the group, a failback was declined, and the preferred
-//! owners. The last of these fits any group, so it must stay last. A method that returns [`Reported`] has
+//! anywhere, a move was refused, the cluster does not notice that the clients are cut off, a failure did not
+//! move the group, a failback was declined, and the preferred owners.
+//! The last of these fits any group, so it must stay last. A method that returns [`Reported`] has
 //! added a cause to the inquiry.
 
 use super::case::{Case, Reported};
@@ -17,7 +18,7 @@ use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 
 /// The event that reports the failure of a network interface.
-const INTERFACE_FAILED: u16 = 1127;
+pub(super) const INTERFACE_FAILED: u16 = 1127;
 
 impl Case<'_, '_> {
     /// Explains why a group is not online, on the node `on` if one is given.
@@ -71,6 +72,12 @@ impl Case<'_, '_> {
                     format!("The request to move {group_name} at {} failed: {error}.", event.at);
                 return self.event(owner, "cluster.move-refused", summary);
             }
+        }
+        if group_state(group, self.site, self.world) == GroupState::Unreachable(owner)
+            && self.misses_peer_on_one_network(owner, self.now)
+        {
+            // The outage says what separates the clients from the group, and why the group stays.
+            return self.group_offline(group, None);
         }
         let declined_failback = since_taken.rfind(|event| match event.declined() {
             Some(Inaction::FailbackPrevented(to) | Inaction::FailbackWaits(to, _)) => to == wanted,

@@ -70,7 +70,7 @@ const REASONS: &[(&str, &str)] = &[
     ("cluster.pruned", "The cluster removes nodes that cannot reach all other members."),
     (
         "cluster.interface-failed",
-        "The group's address fails on a node that reaches no other from its subnet.",
+        "The group's address fails on a node whose interface the cluster counts as failed.",
     ),
     ("cluster.adapter-down", "The group's address fails, because its network is disconnected."),
     ("cluster.disk-failed", "The node that has the group cannot use its disk."),

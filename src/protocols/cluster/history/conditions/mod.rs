@@ -13,8 +13,8 @@ use super::questions::{ClusterCheck, Subject};
 use super::recorder::observed;
 use crate::host::admin::{ClusterWorld, ClusteredHost};
 use crate::host::current::{
-    self, at_owner, crashed_resource, group_serves, group_state, is_service_exit, member_service,
-    name_of, owner_host_of, owner_impediment, resource, serves_on, state_of,
+    self, GroupState, at_owner, crashed_resource, group_serves, group_state, is_service_exit,
+    member_service, name_of, owner_host_of, owner_impediment, resource, serves_on, state_of,
 };
 use crate::host::events::ClusterProtocolEvent;
 use crate::host::service::ClusterHost;
@@ -63,7 +63,8 @@ pub(crate) const CONDITIONS: &[Keyword<Condition>] = &[
     ),
     table_keyword(
         key("resource_state", Table(ResourceStateKeys::SPEC), "A resource is in the given state."),
-        "Cluster Administrator shows this state in the \"State\" column.",
+        "Cluster Administrator shows this state in the \"State\" column. A resource stays online if \
+         its clients cannot reach it; `group_online` tests that too.",
         resource_state,
     ),
     replicas::REPLICA_STATE,
@@ -239,30 +240,26 @@ fn resource_state(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
     let wanted = keys.state?;
     let name = describe_resource(builder, cluster, id);
     let description = format!("{name} is {}", describe_state(wanted));
-    let holds = move |site: &ClusterSite, world: &World| usable_state(id, site, world) == wanted;
+    let holds = move |site: &ClusterSite, world: &World| {
+        shown_state(id, site, world).unwrap_or(ResourceState::Offline) == wanted
+    };
     let describe = move |site: &ClusterSite, view: &View<'_>| {
         let name = name_of(id, site, view.world);
-        Some(match resource(id, site, view.world) {
-            None => format!("{name} has been deleted"),
-            Some(_) => format!("{name} is {}", describe_state(usable_state(id, site, view.world))),
+        Some(match (resource(id, site, view.world), shown_state(id, site, view.world)) {
+            (None, _) => format!("{name} has been deleted"),
+            (Some(_), None) => format!("the owner of {name} is paused"),
+            (Some(_), Some(state)) => format!("{name} is {}", describe_state(state)),
         })
     };
     Some(on_state(builder, cluster, Subject::State(id, wanted), description, holds, describe))
 }
 
-/// Returns the state of a resource for `resource_state`. A resource counts as offline if its owner
-/// is paused, or if it is online on an owner that is unreachable.
-fn usable_state(id: ResourceId, site: &ClusterSite, world: &World) -> ResourceState {
-    let owner = owner_host_of(id, site, world)
-        .filter(|&host| world.host(host).state() != HostState::Paused);
-    let is_reached = || {
-        let group = resource(id, site, world)?.group;
-        Some(site.access.is_reached(group, site.owner(group)?, world))
-    };
-    match owner.zip(state_of(id, site, world)) {
-        Some((_, ResourceState::Online)) if is_reached() == Some(false) => ResourceState::Offline,
-        Some((_, state)) => state,
-        None => ResourceState::Offline,
+/// Returns the state of a resource as its owner has it, whether or not clients can reach that. Returns `None`
+/// if the owner is paused, and so can show no state.
+fn shown_state(id: ResourceId, site: &ClusterSite, world: &World) -> Option<ResourceState> {
+    match owner_host_of(id, site, world) {
+        Some(host) if world.host(host).state() == HostState::Paused => None,
+        owner => Some(owner.and(state_of(id, site, world)).unwrap_or(ResourceState::Offline)),
     }
 }
 
@@ -285,7 +282,7 @@ fn resources_online(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Cond
     let range = builder.count_range(keys.at_least, keys.at_most, Some(table.start()));
     let (cluster, group) = group_named(builder, keys.group?)?;
     let count = move |site: &ClusterSite, world: &World| match at_owner(group, site, world) {
-        Some(owner) if owner_impediment(group, site, world).is_none() => {
+        Some(owner) if !matches!(group_state(group, site, world), GroupState::Paused(_)) => {
             owner.online_in(group) as u64
         }
         _ => 0,

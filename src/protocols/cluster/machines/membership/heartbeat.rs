@@ -64,6 +64,7 @@ impl Membership {
     /// Sends this node's heartbeats, and starts a regroup if a member has been silent for too long.
     pub(super) fn heartbeat_tick(&mut self, cx: &mut Context<'_>) {
         let dead = self.send_heartbeats(cx);
+        self.ping_gateways(cx);
         if cx.config.is_failover_cluster() {
             self.lose(dead, cx);
         } else if !dead.is_empty() && self.regroup.is_none() {

@@ -5,6 +5,7 @@
 //! | `routes` | the pairs of interfaces over which this node reaches the others |
 //! | `heartbeat` | heartbeats per interface; detection of lost and recovered interfaces, and of lost nodes |
 //! | `route_health` | the same for a failover cluster, by requests and responses |
+//! | `pings` | whose adapter has failed if heartbeats are missed on a network for clients (KB 242600) |
 //! | `discovery`, `quarantine` | which failover cluster a starting node joins or forms, and whether it may |
 //! | `regroup` | the stages after a node is lost: survival, pruning and cleanup (FTCS-28 1998) |
 //! | `clique` | the largest set of nodes that can all communicate |
@@ -30,6 +31,7 @@ mod discovery;
 mod heartbeat;
 mod join;
 mod pacing;
+mod pings;
 mod quarantine;
 mod regroup;
 mod route_health;
@@ -51,6 +53,7 @@ use super::wire::{
 use channel::Channel;
 use discovery::Discovery;
 use join::{Joining, PendingJoin, Sponsoring};
+use pings::Pings;
 use quarantine::Quarantine;
 use regroup::{RegroupArbitration, RegroupState};
 use routes::{Route, RouteId, Routes};
@@ -80,6 +83,9 @@ pub(crate) struct Membership {
     routes: Routes,
     /// The networks on which this node's adapter is down.
     down: Vec<NetworkId>,
+    /// The networks on which this node's interface was last reported as failed.
+    failed_interfaces: Vec<NetworkId>,
+    pings: Pings,
     heartbeat_due: Option<SimTime>,
     /// The earliest deadline of any channel, as of the last [`Membership::schedule_messages`]. It
     /// is too early if that channel has been discarded since.
@@ -116,8 +122,6 @@ pub(crate) struct Membership {
     quorum: QuorumState,
     discovery: Discovery,
     pub quarantine: Quarantine,
-    /// The networks on which this node's interface was last reported as failed.
-    failed_interfaces: Vec<NetworkId>,
 }
 
 /// This node's relation to the cluster.
@@ -313,6 +317,11 @@ impl Membership {
             ClusterBody::Reset => {
                 if self.is_current(&header) && self.members.without(self.dead).contains(sender) {
                     self.on_reset(sender, cx);
+                }
+            }
+            ClusterBody::InterfaceReport(report) => {
+                if self.is_current(&header) {
+                    self.on_interface_report(sender, report, cx);
                 }
             }
             ClusterBody::Regroup(regroup) => self.on_regroup(&header, route, &regroup, cx),

@@ -20,7 +20,7 @@ impl Route {
         self.unanswered.saturating_sub(1)
     }
 
-    fn is_down(&self) -> bool {
+    pub(super) fn is_down(&self) -> bool {
         self.missed() >= u64::from(self.timing.threshold)
     }
 
@@ -132,7 +132,8 @@ impl Membership {
     /// Reports the interfaces of this node that have entered or left the state Failed.
     pub(super) fn review_interfaces(&mut self, cx: &mut Context<'_>) {
         for network in cx.config.internal_networks() {
-            let is_failed = self.is_interface_isolated(network);
+            let is_failed =
+                self.is_interface_isolated(network) || self.has_failed_pings(network, cx);
             if is_failed == self.failed_interfaces.contains(&network) {
                 continue;
             }

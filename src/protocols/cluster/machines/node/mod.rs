@@ -510,6 +510,9 @@ impl Service {
                 self.quorum.interface(network, works);
                 self.membership.interface(network, works, cx);
             }
+            ClusterInput::Pinged { network, is_answered } => {
+                self.membership.on_ping(network, is_answered, cx);
+            }
             ClusterInput::Scsi { ticket, result } if ticket.part == Part::Quorum => {
                 self.quorum.scsi(ticket, result, &mut self.disks, cx);
             }

@@ -315,6 +315,8 @@ impl WholeLab {
                 let what = Event::File { ticket: *ticket, place: *place, path, operation };
                 self.later(after, host, what);
             }
+            // The networks have no gateway.
+            ClusterOutput::Ping { .. } => {}
             ClusterOutput::Share { .. } | ClusterOutput::InterfaceState { .. } => {
                 unreachable!("these clusters have a quorum disk")
             }

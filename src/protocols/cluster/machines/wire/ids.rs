@@ -29,6 +29,7 @@ pub struct DiskId(pub u16);
 pub struct NodeSet(u64);
 
 layout!(struct NodeId { 0 });
+layout!(struct NetworkId { 0 });
 layout!(struct GroupId { 0 });
 layout!(struct ResourceId { 0 });
 layout!(struct NodeSet { 0 });

@@ -8,7 +8,7 @@
 //! | --- | --- | --- |
 //! | 0 | 4 | `WSMC` |
 //! | 4 | 1 | layout version: 2 |
-//! | 5 | 1 | type: 1 heartbeat, 2 regroup, 3 poison, 4 leave, 5 probe, 6 offer, 7 join, 8 refusal, 9 segment, 10 shutdown, 11 ballot, 12 and 13 heartbeat request and response, 14 seek, 15 view, 16 reset |
+//! | 5 | 1 | type: 1 heartbeat, 2 regroup, 3 poison, 4 leave, 5 probe, 6 offer, 7 join, 8 refusal, 9 segment, 10 shutdown, 11 ballot, 12 and 13 heartbeat request and response, 14 seek, 15 view, 16 reset, 17 interface report |
 //! | 6 | 1 | source node |
 //! | 7 | 1 | destination node |
 //! | 8 | 4 | cluster instance; datagrams from other clusters are ignored |
@@ -31,6 +31,7 @@
 //! | heartbeat request, response | number 8 |
 //! | seek, view | see [`Seeker`] and [`ViewStatus`] |
 //! | reset | none |
+//! | interface report | network 1, misses the receiver 1, reaches the gateway 1 |
 //!
 //! A datagram that is too short, too long or damaged is an error; one of unknown type is preserved.
 //! Segments carry the reliable messages listed in [`RpcKind`].
@@ -141,6 +142,16 @@ pub struct Applicant {
     pub account: u32,
 }
 
+/// What a node has found out about a network on which it or the receiver misses heartbeats.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct InterfaceReport {
+    pub network: NetworkId,
+    /// Whether the sender misses the receiver's heartbeats there.
+    pub misses_receiver: bool,
+    /// Whether the gateway of the network has answered the sender's latest ping.
+    pub reaches_gateway: bool,
+}
+
 /// The type-specific content of a cluster datagram.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ClusterBody<'a> {
@@ -201,6 +212,8 @@ pub enum ClusterBody<'a> {
     View(ViewStatus),
     /// The sender's service has ended abruptly. This stands for the reset of its TCP connections.
     Reset,
+    /// The result of a ping to the gateway.
+    InterfaceReport(InterfaceReport),
     /// A datagram of unrecognised type.
     Unknown {
         /// The datagram's type code, which matches none of the known types.
@@ -211,6 +224,7 @@ pub enum ClusterBody<'a> {
 }
 
 layout!(struct Applicant { version_highest, version_lowest, account });
+layout!(struct InterfaceReport { network, misses_receiver, reaches_gateway });
 layout!(enum ClusterBody<'a> {
     1 => Heartbeat { epoch, members },
     2 => Regroup(regroup),
@@ -228,6 +242,7 @@ layout!(enum ClusterBody<'a> {
     14 => Seek(seeker),
     15 => View(status),
     16 => Reset,
+    17 => InterfaceReport(report),
     else Unknown
 });
 

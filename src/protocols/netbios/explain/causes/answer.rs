@@ -74,10 +74,15 @@ impl<'a> Case<'a, '_> {
             && !connects(client, address, self.at, self.world)
         {
             let other = self.inquiry.name(holder.host);
-            let summary = format!(
-                "{other} is multihomed, and {who} uses its address {address} for {name}, which \
-                 it cannot reach."
-            );
+            // The client may well have chosen another address of the answer.
+            let adapter = match self.answering_record(attempt) {
+                Some((_, record)) if record.has_address(address) && !record.is_static() => {
+                    format!("has registered its adapter {address} with WINS for {name}")
+                }
+                _ => format!("the answer for {name} has the address of its adapter {address}"),
+            };
+            let summary =
+                format!("{other} is multihomed, and {adapter}. {who} cannot reach that address.");
             return self.report(reason(holder.host, Setting, "nbt.unreachable-adapter", summary));
         }
 

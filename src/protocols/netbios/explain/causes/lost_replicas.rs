@@ -4,6 +4,7 @@
 use super::case::{Case, Reason, clock, reason};
 use crate::keys::servers::WinsPlanExt;
 use crate::machines::wins::{NameKind, NameRecord, RecordState};
+use winstorm_base::figures::abbreviate_list;
 use winstorm_base::keyword_of;
 use winstorm_scenario::metrics::CauseKind::Event;
 use winstorm_sim::HostId;
@@ -23,6 +24,8 @@ impl Case<'_, '_> {
             .or_else(|| self.changed_without_version(from, to, record))
             .or_else(|| self.ignored_tombstone(from, record, stored))
             .or_else(|| self.ignored_tombstone(to, stored, record))
+            .or_else(|| self.defended(record, stored))
+            .or_else(|| self.defended(stored, record))
             .or_else(|| self.kept(from, to, record, stored))
             .or_else(|| self.not_relayed(from, to, record))
     }
@@ -82,6 +85,54 @@ impl Case<'_, '_> {
             self.server_label(tombstone.owner.0)
         );
         Some(reason(server, Event, "wins.tombstone-ignored", summary))
+    }
+
+    /// Reports that `server` has kept its active `record` against the tombstone of a step, if it has.
+    pub(super) fn step_tombstone_rejected(&mut self, server: HostId, record: &NameRecord) -> bool {
+        let Some(history) = self.wins_history.filter(|_| record.is_active()) else { return false };
+        let since = self.had_since(server, record);
+        let rejection = history.contested.rejections.iter().rfind(|rejection| {
+            history.servers[rejection.server].id == server
+                && rejection.name == record.name
+                && since <= Some(rejection.at)
+        });
+        let Some(rejection) = rejection else { return false };
+        let summary = format!(
+            "At {}, {} rejected the tombstone of {} that a step had made on {}, because its record ({}) \
+             has another owner.",
+            clock(rejection.at),
+            self.plan.server_name(server),
+            record.name,
+            self.server_label(rejection.owner.0),
+            self.describe_record(record)
+        );
+        self.report(reason(server, Event, "wins.tombstone-ignored", summary))
+    }
+
+    /// Returns the cause if the owner of `kept` has rejected the later record `rival`, because its own
+    /// client answered the challenge.
+    fn defended(&self, kept: &NameRecord, rival: &NameRecord) -> Option<Reason> {
+        let owner = self.server_at(kept.owner.0)?;
+        let at = *self.past(owner)?.defenses.get(&(kept.name, rival.owner))?;
+        let registered = self.made_at(rival)?;
+        // A record that is newer than its rival is pulled in its turn.
+        if at < registered || self.made_at(kept) >= Some(registered) {
+            return None;
+        }
+        let addresses = |record: &NameRecord| abbreviate_list(record.addresses());
+        let summary = format!(
+            "At {}, {} was registered with {} for {}. At {}, {} discarded that record, because the holder \
+             answered its challenge at {}. Its own record, which is older, got no new version, so no pull \
+             corrects this.",
+            clock(registered),
+            rival.name,
+            self.server_label(rival.owner.0),
+            addresses(rival),
+            clock(at),
+            self.plan.server_name(owner),
+            addresses(kept)
+        );
+        Some(reason(owner, Event, "wins.holder-defended", summary))
     }
 
     /// Returns the cause if `to` had `record`, and then replaced it with the replica `stored`.

@@ -1,7 +1,7 @@
 //! Explains the answers that a long queue of a WINS server has delayed.
 
 use super::case::{Case, Reason, clock, reason};
-use crate::history::wins::backlogs::Queue;
+use crate::history::wins::backlogs::{Backlog, Queue};
 use crate::keys::servers::WinsPlanExt;
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
@@ -24,18 +24,17 @@ impl Case<'_, '_> {
     ) -> Option<Reason> {
         let server = self.server_at(address)?;
         let backlog = self.past(server)?.backlogs.longest(queue, period)?;
-        if backlog.wait() <= timeout {
+        if backlog.wait <= timeout {
             return None;
         }
-        let requests = queue.requests();
+        let (requests, each) = describe_requests(queue, backlog);
         let summary = format!(
-            "The queue of {} held {} {requests} at {}. At {} each, that delays an answer by {}, \
+            "The queue of {} held {} {requests} at {}. At {each}, that delays an answer by {}, \
              beyond the timeout of {} ({timeout}). {consequence}",
             self.plan.server_name(server),
             grouped(backlog.length),
             clock(backlog.at),
-            backlog.each,
-            backlog.wait(),
+            backlog.wait,
             self.inquiry.name(client),
         );
         Some(self.slow_processor(server, queue, summary.trim_end().into()))
@@ -55,19 +54,22 @@ impl Case<'_, '_> {
         let Some(past) = self.past(server) else { return false };
         let backlogs = [Queue::NameChanges, Queue::Releases, Queue::Queries]
             .map(|queue| Some((queue, past.backlogs.longest(queue, from..=until)?)));
-        let worst = backlogs.into_iter().flatten().max_by_key(|(_, backlog)| backlog.wait());
+        let worst = backlogs.into_iter().flatten().max_by_key(|(_, backlog)| backlog.wait);
         let Some((queue, backlog)) = worst else { return false };
+        let (requests, each) = describe_requests(queue, backlog);
         let mut summary = format!(
-            "{} was overloaded from {} to {}. At {}, its queue held {} {}, which take {} each.",
+            "{} was overloaded from {} to {}. At {}, its queue held {} {requests}, which take {each}.",
             self.plan.server_name(server),
             clock(from),
             clock(until),
             clock(backlog.at),
             grouped(backlog.length),
-            queue.requests(),
-            backlog.each,
         );
-        if past.burst_answers.values().flatten().any(|at| (from..until).contains(at)) {
+        let mut servers = self.wins_history.into_iter().flat_map(|wins| &wins.servers);
+        let history = servers.find(|history| history.id == server).expect("it was overloaded");
+        if let Some(load) = history.overloads.sustained_load().filter(|_| until == self.at) {
+            summary += &format!(" So far, the load sustains itself: {load}.");
+        } else if past.burst_answers.values().flatten().any(|at| (from..until).contains(at)) {
             summary += " Burst answers have short lifetimes, so their clients return in waves.";
         }
         self.report(self.slow_processor(server, queue, summary))
@@ -84,6 +86,22 @@ impl Case<'_, '_> {
         };
         let setting = self.setting(self.host_path(node, key), Some(&each), None);
         let faster = [each / 10, each / 100].map(SimDuration::to_exact_string);
-        reason(server, Setting, "wins.queue-delay", summary).fix(setting, faster)
+        let cause = reason(server, Setting, "wins.queue-delay", summary).fix(setting, faster);
+        // The default follows the time of a registration.
+        match self.plan.group_of(node).given_times.refresh {
+            Some(each) if queue == Queue::NameChanges => {
+                let setting = self.setting(self.host_path(node, "cpu.refresh"), Some(&each), None);
+                cause.fix(setting, [(each / 10).to_exact_string()])
+            }
+            _ => cause,
+        }
+    }
+}
+
+/// Returns a plural noun for the requests of `backlog`, and a phrase for the time that one takes.
+fn describe_requests(queue: Queue, backlog: Backlog) -> (&'static str, String) {
+    match backlog.each {
+        Some(each) => (queue.requests(), format!("{each} each")),
+        None => ("requests", format!("{} on average", backlog.wait / backlog.length)),
     }
 }

@@ -78,6 +78,15 @@ impl StateTimer {
     }
 }
 
+/// The way in which a member comes to a server's list.
+#[derive(Copy, Clone)]
+pub(super) enum Newcomer {
+    /// The member has registered with the server.
+    Client,
+    /// The member is in a record that the server has pulled.
+    Replica,
+}
+
 impl Case<'_, '_> {
     /// Returns the time of the latest step so far that performed a matching action on `server`.
     pub(super) fn operated(
@@ -97,6 +106,11 @@ impl Case<'_, '_> {
     /// Returns since when `server` has had this version of `record`.
     pub(super) fn had_since(&self, server: HostId, record: &NameRecord) -> Option<SimTime> {
         self.past(server)?.known_since(record.owner, record.version)
+    }
+
+    /// Returns when the owner of `record` gave it its version, if that happened in the run.
+    pub(super) fn made_at(&self, record: &NameRecord) -> Option<SimTime> {
+        self.had_since(self.server_at(record.owner.0)?, record)
     }
 
     /// Reports why `server` has no active record of `name`, if that is so.
@@ -228,7 +242,7 @@ impl Case<'_, '_> {
             Some(record) => {
                 let effect = format!("{registrar_name} ignores the registration by {who}");
                 self.static_mapping(registrar, &record, &effect)
-                    || self.list_full(registrar, &record)
+                    || self.list_full(registrar, &record, Newcomer::Client)
                     || self.duplicate(name)
                     || self.lost_record(holder, registrar, Some(&record))
             }
@@ -236,8 +250,13 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Reports that the member list of `record` is full, if it is.
-    pub(super) fn list_full(&mut self, server: HostId, record: &NameRecord) -> bool {
+    /// Reports that the member list of `record`, which lacks `missing`, is full, if it is.
+    pub(super) fn list_full(
+        &mut self,
+        server: HostId,
+        record: &NameRecord,
+        missing: Newcomer,
+    ) -> bool {
         let Some(limit) = self.wins(server).map(|wins| wins.core().profile.members_max) else {
             return false;
         };
@@ -246,9 +265,13 @@ impl Case<'_, '_> {
         }
         let server_name = self.plan.server_name(server);
         let name = record.name;
+        let rule = match missing {
+            Newcomer::Client => "each further registration there replaces an older address",
+            Newcomer::Replica => "a member from another server gets only a free place",
+        };
         let summary = format!(
             "The record of {name} on {server_name} is full: it holds at most {limit} addresses, \
-             and each further one replaces an older one."
+             and {rule}."
         );
         let setting = self.wins_setting(server, WinsProfile::MEMBERS_MAX, Some(&limit));
         let larger = (limit < MEMBERS_MAX).then_some(MEMBERS_MAX);
@@ -591,10 +614,13 @@ impl Case<'_, '_> {
             }
             (Some(_), Some(_)) => self.duplicate(name),
             (None, Some(&holder)) => {
+                let who = self.inquiry.name(holder.host);
                 self.passed(
                     server,
                     "wins.has-old-address",
-                    format!("{server_name} still has the old address {address} for {name}"),
+                    format!(
+                        "{server_name} has {address} for {name}, but {who} is not at that address"
+                    ),
                 );
                 self.undelivered(holder, server)
             }
@@ -604,8 +630,9 @@ impl Case<'_, '_> {
                     "{who} is running and keeps {name} registered with the address {address}."
                 );
                 // This does not explain why a server has a replica that it should not have.
-                self.server_at(record.owner.0) == Some(server)
-                    && self.report(reason(holder.host, Event, "nbt.name-in-use", summary))
+                self.step_tombstone_rejected(server, record)
+                    || self.server_at(record.owner.0) == Some(server)
+                        && self.report(reason(holder.host, Event, "nbt.name-in-use", summary))
             }
             (None, None) => {
                 // The other members keep the record itself from expiring.
@@ -639,7 +666,9 @@ impl Case<'_, '_> {
 
     /// Reports why `record` has not yet moved on to its next state, although no host holds it.
     pub(super) fn lingering(&mut self, server: HostId, record: &NameRecord) -> bool {
-        if record.is_active() && self.server_at(record.owner.0) != Some(server) {
+        if self.step_tombstone_rejected(server, record) {
+            true
+        } else if record.is_active() && self.server_at(record.owner.0) != Some(server) {
             self.lingering_replica(server, record)
         } else {
             self.not_scavenged(server, record)

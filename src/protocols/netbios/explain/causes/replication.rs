@@ -9,14 +9,15 @@
 //! cause.
 
 use super::case::{Case, Reason, clock, reason};
+use super::records::Newcomer;
 use crate::history::wins::details::Wait;
 use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::keywords::{PartnerKeys, PushKeys, ServerKeys};
 use crate::keys::wins::plan::partners_of;
 use crate::machines::wins::replication::apply::in_scope;
 use crate::machines::wins::{
-    NameRecord, OperatorAction, Partner, RecordState, ReplicationScope, VersionId, WinsProfile,
-    admits_peer, owner_wanted,
+    Listing, NameRecord, OperatorAction, Partner, PeerRequest, RecordState, ReplicationScope,
+    VersionId, WinsProfile, admits_peer, owner_wanted,
 };
 use std::collections::VecDeque;
 use winstorm_base::figures::pluralize;
@@ -63,9 +64,10 @@ impl<'a> Case<'a, '_> {
         self.wins(server).map_or_else(planned, |wins| &wins.core().profile)
     }
 
-    /// Returns whether `server` accepts replication requests from `other`.
-    fn admits(&self, server: HostId, other: HostId) -> bool {
-        admits_peer(self.profile(server), self.partner(server, other).is_some())
+    /// Returns whether `server` accepts `request` from `other`.
+    fn admits(&self, server: HostId, other: HostId, request: PeerRequest) -> bool {
+        let listing = Listing::of(self.partner(server, other).as_ref());
+        admits_peer(self.profile(server), listing, request)
     }
 
     /// Returns whether `to` lists `from` as a pull partner.
@@ -80,8 +82,8 @@ impl<'a> Case<'a, '_> {
 
     /// Returns whether the partner lists let records flow from `from` to `to`.
     pub(super) fn can_flow(&self, from: HostId, to: HostId) -> bool {
-        (self.is_pulled(from, to) && self.admits(from, to))
-            || (self.is_pushed(from, to) && self.admits(to, from))
+        (self.is_pulled(from, to) && self.admits(from, to, PeerRequest::Pull))
+            || (self.is_pushed(from, to) && self.admits(to, from, PeerRequest::Notification))
     }
 
     /// Returns the first hop of the shortest partner path to `target` from a server that
@@ -187,12 +189,15 @@ impl<'a> Case<'a, '_> {
         let record =
             self.copy_on(from, record).expect("the hop starts at a server that has the record");
         let since = self.had_since(from, &record);
-        let old = self.active_record(to, name, &record.scope);
-        let is_move = old.is_some_and(|old| old.kind.has_single_holder());
-        let subject = match record.state {
-            RecordState::Tombstone => format!("the tombstone of {name}"),
-            _ if is_move => format!("the new address of {name}"),
-            _ => name.to_string(),
+        let stored = self.active_record(to, name, &record.scope);
+        let other = stored.filter(|stored| stored.kind.has_single_holder());
+        let subject = match other {
+            _ if record.state == RecordState::Tombstone => format!("the tombstone of {name}"),
+            Some(other) if self.made_at(&other) <= self.made_at(&record) => {
+                format!("the new address of {name}")
+            }
+            Some(_) => format!("its record of {name}"),
+            None => name.to_string(),
         };
         let source = self.plan.server_name(from);
         let has = match since {
@@ -275,7 +280,13 @@ impl<'a> Case<'a, '_> {
         let puller_lists_source = self.partner(to, from).is_some();
         let pulls = self.is_pulled(from, to);
         // `server` is the one whose partner list is at fault.
-        let (server, code, summary) = if pulls {
+        let (server, code, summary) = if pulls && source_lists_puller {
+            let summary = format!(
+                "{source} refuses the pulls of {puller}, because it lists {puller} only in \
+                 `pull_from`, and not in `push_to`. {subject} stays on {source}."
+            );
+            (from, "wins.pull-refused", summary)
+        } else if pulls {
             let summary = format!(
                 "{source} refuses the pulls of {puller}, because it does not list {puller} as a \
                  partner and replicates only with partners. {subject} stays on {source}."
@@ -289,7 +300,7 @@ impl<'a> Case<'a, '_> {
             (to, "wins.no-partner-path", summary)
         } else {
             let listing = if puller_lists_source {
-                format!("lists {source} only as a push partner")
+                format!("lists {source} only in `push_to`, and not in `pull_from`")
             } else {
                 format!("does not list {source} as a partner")
             };
@@ -305,7 +316,9 @@ impl<'a> Case<'a, '_> {
             return self.report(reason(server, Event, code, summary));
         }
 
-        let key = if puller_lists_source && !pulls {
+        let key = if pulls && source_lists_puller {
+            ServerKeys::PUSH_TO
+        } else if puller_lists_source && !pulls {
             ServerKeys::PULL_FROM
         } else {
             ServerKeys::PARTNERS
@@ -316,6 +329,8 @@ impl<'a> Case<'a, '_> {
         }
         if !source_lists_puller {
             fixes.push(self.add_partner(from, ServerKeys::PARTNERS, to));
+        } else if !self.admits(from, to, PeerRequest::Pull) {
+            fixes.push(self.add_partner(from, ServerKeys::PUSH_TO, to));
         }
         let setting = self.wins_setting(server, key, None);
         self.report(reason(server, Setting, code, summary).blame(setting).suggest(fixes))
@@ -587,7 +602,7 @@ impl<'a> Case<'a, '_> {
                 return self.static_mapping(to, &stored, &effect);
             }
             Some(stored) => {
-                if self.list_full(to, &stored) || self.duplicate(name) {
+                if self.list_full(to, &stored, Newcomer::Replica) || self.duplicate(name) {
                     return true;
                 }
                 if let Some(cause) = self.fate_of_replica(from, to, record, &stored) {

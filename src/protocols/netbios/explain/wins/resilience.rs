@@ -6,7 +6,8 @@ use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::current::running_wins_at;
 use crate::machines::wins::replication::PullError;
 use crate::machines::wins::{
-    Owner, PullPartner, ReplicationScope, WinsServer, admits_peer, owner_wanted,
+    Listing, Owner, Partner, PeerRequest, PullPartner, ReplicationScope, WinsServer, admits_peer,
+    owner_wanted,
 };
 use crate::machines::wire::replication::PORT;
 use std::net::Ipv4Addr;
@@ -142,16 +143,19 @@ fn working_hops(
             let is_refused = status.last_success.is_none()
                 && status.failed_pulls.is_some_and(|failed| failed.error == refusal);
             if is_refused
-                || !server.accepts(peer)
-                || !peer.accepts(server)
+                || !server.exchanges_all_with(peer)
+                || !peer.exchanges_all_with(server)
                 || !server.reaches(peer, world, now)
             {
                 continue;
             }
-            if status.partner.pull.as_ref().and_then(PullPartner::period).is_some() {
+            let pulls = status.partner.pull.as_ref().and_then(PullPartner::period).is_some();
+            if pulls && peer.admits(server, PeerRequest::Pull) {
                 hops.entry(other).or_default().push(Hop { to: own, is_scheduled: true });
             }
-            if status.partner.push.as_ref().is_some_and(|push| push.threshold(profile).is_some()) {
+            let push = status.partner.push.as_ref();
+            let notifies = push.is_some_and(|push| push.threshold(profile).is_some());
+            if notifies && peer.admits(server, PeerRequest::Notification) {
                 hops.entry(own).or_default().push(Hop { to: other, is_scheduled: false });
             }
         }
@@ -173,13 +177,18 @@ impl<'a> LiveServer<'a> {
         own.any(|own| through(own).reaches(&through(own), world, now)).then(|| through(adapter))
     }
 
+    fn partner(&self, peer: &LiveServer<'_>) -> Option<&Partner> {
+        self.wins.replication().partners().iter().find(|own| own.address == peer.address)
+    }
+
+    /// Returns whether this server accepts `request` from `peer`.
+    fn admits(&self, peer: &LiveServer<'_>, request: PeerRequest) -> bool {
+        admits_peer(&self.wins.core().profile, Listing::of(self.partner(peer)), request)
+    }
+
     /// Returns whether this server's settings let it exchange ordinary names with `peer`.
-    fn accepts(&self, peer: &LiveServer<'_>) -> bool {
-        let profile = &self.wins.core().profile;
-        let partner =
-            self.wins.replication().partners().iter().find(|own| own.address == peer.address);
-        admits_peer(profile, partner.is_some())
-            && ReplicationScope::of(profile, partner) == ReplicationScope::All
+    fn exchanges_all_with(&self, peer: &LiveServer<'_>) -> bool {
+        ReplicationScope::of(&self.wins.core().profile, self.partner(peer)) == ReplicationScope::All
     }
 
     /// Returns whether the network carries a replication connection between this server and `peer`.

@@ -285,6 +285,8 @@ impl TracedServer {
             | Observation::Registered { .. }
             | Observation::Conflict { .. }
             | Observation::ReplicaDeclined { .. }
+            | Observation::HolderDefended { .. }
+            | Observation::Tombstoned { .. }
             | Observation::MemberDeclined { .. }
             | Observation::RecordWithheld { .. }
             | Observation::OwnerPassedOver { .. }

@@ -45,15 +45,10 @@ pub(crate) struct Backlogs {
 pub(crate) struct Backlog {
     pub(crate) at: SimTime,
     pub(crate) length: u64,
-    /// The processor time of one request.
-    pub(crate) each: SimDuration,
-}
-
-impl Backlog {
-    /// Returns the time for which a new request has to wait, if the other queues are empty.
-    pub(crate) fn wait(self) -> SimDuration {
-        self.each * self.length
-    }
+    /// The time for which a new request has to wait, if the other queues are empty.
+    pub(crate) wait: SimDuration,
+    /// The processor time of one request, or `None` if the requests are of several kinds.
+    pub(crate) each: Option<SimDuration>,
 }
 
 impl Backlogs {
@@ -66,13 +61,18 @@ impl Backlogs {
             Queue::Releases => (&mut self.releases, NAME_CHANGES, cpu.release),
             Queue::Queries => (&mut self.queries, QUERIES, cpu.query),
         };
-        let backlog = Backlog { at: run.now, length: hardware.cpu().waiting(index) as u64, each };
-        if backlog.wait() < WAIT_MIN {
+        let wait = hardware.cpu().backlog(index);
+        if wait < WAIT_MIN {
             return;
         }
+        let length = hardware.cpu().waiting(index) as u64;
+        let each = (each * length == wait).then_some(each);
+        let backlog = Backlog { at: run.now, length, wait, each };
         match samples.last_mut() {
             Some(last) if run.now.since(last.at) < RESOLUTION => {
-                last.length = last.length.max(backlog.length);
+                if wait > last.wait {
+                    *last = Backlog { at: last.at, ..backlog };
+                }
             }
             _ => samples.push(backlog),
         }
@@ -87,6 +87,6 @@ impl Backlogs {
         };
         let first = samples.partition_point(|sample| sample.at + RESOLUTION < *period.start());
         let in_period = samples[first..].iter().take_while(|sample| sample.at <= *period.end());
-        in_period.max_by_key(|sample| sample.length).copied()
+        in_period.max_by_key(|sample| sample.wait).copied()
     }
 }

@@ -85,6 +85,8 @@ pub(crate) struct ServerDetails {
     pub replacements: SortedMap<NetbiosName, Replacement>,
     /// The replicas that lost a conflict with the stored record, by name and owner.
     pub rejections: SortedMap<(NetbiosName, Owner), SimTime>,
+    /// Those of `rejections` that followed an answered challenge.
+    pub defenses: SortedMap<(NetbiosName, Owner), SimTime>,
     challenges: SortedMap<NetbiosName, Challenge>,
     pub overtaken: SortedMap<NetbiosName, Overtaken>,
     /// The latest query for each name.
@@ -291,6 +293,9 @@ impl ServerDetails {
             }
             Observation::Conflict { name, incoming, kept: true } => {
                 self.rejections.insert((name, incoming), at);
+            }
+            Observation::HolderDefended { name, incoming, .. } => {
+                self.defenses.insert((name, incoming), at);
             }
             Observation::Conflict { name, incoming, kept: false } => {
                 self.replacements.insert(name, Replacement { at, incoming });

@@ -23,6 +23,7 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
 
     add_server_metrics(history, out);
     overload::report(&history.servers, view.plan, end, out);
+    history.contested.report(&history.servers, view.plan, out);
     history.pull_failures.report(&history.servers, view.plan, out);
 }
 

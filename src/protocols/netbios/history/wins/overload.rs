@@ -1,5 +1,8 @@
 //! When a WINS server was overloaded, and which guesses have had a say in that.
 
+use super::catalogue::REFRESHES;
+use super::guesses::guess;
+use super::load::{Load, SustainedLoad};
 use super::recorder::ServerHistory;
 use crate::host::operations::NetbiosHostExt;
 use crate::keys::nbt::plan::NbtPlanExt;
@@ -7,7 +10,7 @@ use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::plan::{
     PUBLISHED_QUERY_TIME, PUBLISHED_REGISTRATION_TIME, has_published_rates, host_path, wins_path,
 };
-use crate::machines::wins::{OVERLOAD_PAUSE_MAX, RequestKind, WinsProfile};
+use crate::machines::wins::{OVERLOAD_PAUSE_MAX, Observation, RequestKind, WinsProfile};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::metrics;
@@ -15,7 +18,7 @@ use winstorm_scenario::metrics::distribution::{Distribution, Period, WaitEnd};
 use winstorm_scenario::metrics::{
     HarmKind, HarmLog, Heading, Headline, LaneTone, Readings, Subject,
 };
-use winstorm_scenario::{Assumption, AssumptionKind, Edit, Plan, Recording, Variation};
+use winstorm_scenario::{Assumption, Edit, Plan, Recording};
 use winstorm_sim::cpu::{NAME_CHANGES, QUERIES};
 use winstorm_sim::{Host, HostId};
 
@@ -49,12 +52,26 @@ pub(crate) struct Overloads {
     busy_since: Option<SimTime>,
     /// An estimate of the longest time that a request waited for the processor.
     pub(super) longest_delay: SimDuration,
+    load: Load,
 }
 
 impl Overloads {
     /// Returns `true` if requests were waiting at the latest sample.
     pub(super) fn is_busy(&self) -> bool {
         self.busy_since.is_some()
+    }
+
+    /// Returns the rates of the present load, if it sustains itself.
+    pub(crate) fn sustained_load(&self) -> Option<SustainedLoad> {
+        self.load.sustained(self.busy_since?)
+    }
+
+    /// Counts an observation of the server. `boots` is the number of boots of all hosts so far.
+    #[inline]
+    pub(super) fn on_observation(&mut self, seen: &Observation, boots: u64, now: SimTime) {
+        if let Some(since) = self.busy_since {
+            self.load.record(seen, since, boots, now);
+        }
     }
 
     /// Examines the queues of `host`, which runs the server. Clients give up after `patience`.
@@ -154,7 +171,10 @@ pub(super) fn report(servers: &[ServerHistory], plan: &Plan, end: SimTime, out: 
     let mut lengths = Distribution::default();
     let mut may_return = false;
     let mut periods = Vec::new();
-    for ServerHistory { overloads, .. } in servers {
+    for ServerHistory { name, overloads, .. } in servers {
+        if let Some(load) = overloads.sustained_load() {
+            out.warnings.push(format!("{name}: so far, the load sustains itself: {load}"));
+        }
         for &period @ (_, until) in &overloads.periods {
             // Another wave might have followed.
             let is_recent = until.is_some_and(|until| end < until + OVERLOAD_PAUSE_MAX);
@@ -183,6 +203,7 @@ pub(super) fn report(servers: &[ServerHistory], plan: &Plan, end: SimTime, out: 
     out.examined(&OVERLOAD_TIME, &[]);
     out.under(Heading::SERVERS).extend(OVERLOAD_TIME.summarize(&[], &lengths));
     out.assumptions.extend(burst_assumption(servers, plan));
+    out.assumptions.extend(refresh_assumption(servers, plan));
     out.assumptions.extend(speed_assumption(servers, plan));
 }
 
@@ -199,6 +220,22 @@ fn burst_assumption(servers: &[ServerHistory], plan: &Plan) -> Option<Assumption
         }
     }
     guess(format!("`{key}`"), "burst handling discards the requests that it answers".into(), edits)
+}
+
+/// Returns the time of a registration for the refreshes of the servers that have been overloaded.
+fn refresh_assumption(servers: &[ServerHistory], plan: &Plan) -> Option<Assumption> {
+    let key = "cpu.refresh";
+    let mut edits = Vec::new();
+    for server in servers.iter().filter(|server| !server.overloads.periods.is_empty()) {
+        for &host in plan.server_hosts(&server.id) {
+            let group = plan.group_of(host);
+            if group.given_times.refresh.is_none() && server.counts.get(&REFRESHES) > 0 {
+                let time = group.cpu.registration.to_exact_string();
+                edits.push(Edit::set(host_path(plan, host, key), time));
+            }
+        }
+    }
+    guess(format!("`{key}`"), "a refresh takes as long as a registration".into(), edits)
 }
 
 /// Returns the published rates for the servers whose speed is a guess, if requests waited for them.
@@ -225,14 +262,4 @@ fn speed_assumption(servers: &[ServerHistory], plan: &Plan) -> Option<Assumption
     let verb = if names.len() == 1 { "has" } else { "have" };
     let condition = format!("{} {verb} the speed of Windows 2000", abbreviate_list(names));
     guess("the default of `cpu`".into(), condition, edits)
-}
-
-/// Returns a guess with one alternative, or `None` if that would change nothing.
-fn guess(subject: String, condition: String, edits: Vec<Edit>) -> Option<Assumption> {
-    (!edits.is_empty()).then(|| Assumption {
-        kind: AssumptionKind::Parameter,
-        subject,
-        settled_by: None,
-        alternatives: vec![Variation::new(condition, edits).into()],
-    })
 }

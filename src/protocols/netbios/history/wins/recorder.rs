@@ -17,6 +17,7 @@ use super::convergence::Convergence;
 use super::details::{Availability, WinsDetails};
 use super::differences::{Change, Differences};
 use super::failed_pulls::PullFailures;
+use super::guesses::ContestedRules;
 use super::overload::{Overloads, PublishedQueue, patience};
 use super::queue::QueueHistory;
 use super::rule_effects::RuleEffects;
@@ -61,7 +62,10 @@ pub(crate) struct WinsHistory {
     /// `None` unless the run draws charts and has several servers.
     pub(super) differences: Option<Box<Differences>>,
     pub(super) rule_effects: RuleEffects,
+    pub(crate) contested: ContestedRules,
     pub(super) pull_failures: PullFailures,
+    /// The number of boots of all hosts, whether or not they are servers.
+    boots: u64,
     timeline: ReplicationTimeline,
     /// The host whose queue has been sampled during the current kernel event, if any.
     sampled: Option<HostId>,
@@ -143,7 +147,9 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
         servers,
         hosts,
         counts: Counts::of(METRICS, MetricDefinition::is_counter),
+        contested: ContestedRules::default(),
         pull_failures: PullFailures::default(),
+        boots: 0,
         timeline: ReplicationTimeline::default(),
         sampled: None,
         traced: SortedMap::new(),
@@ -159,6 +165,9 @@ impl History for WinsHistory {
             && let Some(details) = &mut self.details
         {
             details.record(event, &self.servers[index], run);
+        }
+        if let HostEventKind::Up = event.kind {
+            self.boots += 1;
         }
         // Most events are irrelevant, so their kind is tested before their host.
         if let Some(event) = event.kind.protocol_event() {
@@ -336,12 +345,14 @@ impl WinsHistory {
         let core = || Some(run.world.host(host).wins()?.core());
         self.rule_effects.record(index, seen, core);
         if self.servers.len() > 1 {
+            self.contested.record(index, seen, core, run);
             if self.convergence.databases.on_observation(index, seen, run.world) {
                 self.on_database_change(index, host, run);
             }
             self.convergence.on_observation((index, host), seen, &self.servers, run);
         }
         let server = &mut self.servers[index];
+        server.overloads.on_observation(seen, self.boots, run.now);
         let totals = &mut self.counts;
         match *seen {
             Observation::Answered { positive, request, .. } => {

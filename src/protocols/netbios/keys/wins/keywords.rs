@@ -64,7 +64,8 @@ pub struct ServerKeys<'a> {
     /// Default: none.
     #[key(setting, kind = Refs("WINS server"))]
     pub partners: Spanned<'a, &'a [Item]>,
-    /// The servers that this server pulls records from. Default: none.
+    /// The servers that this server pulls records from. A real one must also list this server as a push
+    /// partner, if need be with `after_changes = 0` (`admits_by_direction`). Default: none.
     #[key(setting, kind = List(&Either(PULLS)))]
     pub pull_from: Spanned<'a, &'a [Item]>,
     /// The servers that this server notifies of changes. Default: none.
@@ -135,7 +136,7 @@ pub struct PartnerDefaultKeys<'a> {
     #[key(setting, kind = Interval, default = "30min")]
     pub pull_interval: Spanned<'a, SimDuration>,
     /// The number of changes, at least 20 on Windows, after which push partners are notified
-    /// (UpdateCount). Default: 20; Samba sends no notifications.
+    /// (UpdateCount), or 0 for never. Default: 20; Samba sends no notifications.
     #[key(setting, range = 0..=1_000_000)]
     pub push_after_changes: Spanned<'a, Option<u32>>,
 }
@@ -192,7 +193,7 @@ pub struct PushKeys<'a> {
     /// The key that names the partner.
     #[key(flatten)]
     pub partner: PartnerKeys<'a>,
-    /// The number of changes, at least 20 on Windows, after which this partner is notified.
+    /// The number of changes, at least 20 on Windows, after which this partner is notified, or 0 for never.
     /// Default: the server's `push_after_changes`.
     #[key(setting, range = 0..=1_000_000)]
     pub after_changes: Spanned<'a, Option<u32>>,

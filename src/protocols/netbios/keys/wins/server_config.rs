@@ -272,8 +272,9 @@ pub(crate) fn read_partners(
     };
     let read_push = |builder: &mut PlanBuilder<'_>, entry: &Table| {
         let keys = PushKeys::read(entry);
+        let count = update_count(builder, keys.after_changes, least).or(default_count);
         PushPartner {
-            update_count: update_count(builder, keys.after_changes, least).or(default_count),
+            update_count: count.filter(|&count| count != 0),
             at_start: keys.on_start,
             on_address_change: keys.on_address_change,
             only_dynamic: keys.only_dynamic,
@@ -336,19 +337,16 @@ fn read_partner(builder: &mut PlanBuilder<'_>, own: HostId, node: &Item) -> Vec<
     found
 }
 
-/// Returns the number of changes in `key`, and reports an error if it is below `least`.
+/// Returns the number of changes in `key`, and reports an error if it is below `least`, but not 0.
 fn update_count(
     builder: &mut PlanBuilder<'_>,
     key: Spanned<'_, Option<u32>>,
     least: u32,
 ) -> Option<u32> {
     let count = key.value?;
-    if count < least {
+    if (1..least).contains(&count) {
         let message = format!("`{}` is {count}, but the minimum is {least}", key.name);
-        let hint = match least {
-            UPDATE_COUNT => "write 20 or more (UpdateCount: Q135922, Q147356)",
-            _ => "remove the key to send no notifications",
-        };
+        let hint = format!("write {least} or more (UpdateCount: Q135922, Q147356), or 0 for never");
         builder.out.refuse(key.span(), message, hint);
     }
     Some(count)

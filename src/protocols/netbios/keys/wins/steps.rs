@@ -76,10 +76,10 @@ pub(crate) const STEPS: &[Keyword<Step>] = &[
         key(
             "tombstone_record",
             Table(RemoveRecordKeys::SPEC),
-            "Tombstones a record, so that its removal replicates to all partners.",
+            "Tombstones a record. The removal replicates to the partners if the server owns the record.",
         ),
         "An administrator removes a wrong record in the recommended way, so that every server \
-         learns of the removal.",
+         learns of the removal. For another server's record, see `foreign_tombstones_replace`.",
         |builder, table| remove_record(builder, table, true),
     ),
     table_keyword(

@@ -11,7 +11,7 @@ use crate::keys::host::NetbiosKeys;
 use crate::keys::nbt::plan::{AdditionalNames, NbtPlanExt};
 use crate::keys::servers::{WinsPlan, WinsPlanExt};
 use crate::machines::nbt::{NameUse, Role};
-use crate::machines::wins::{MEMBERS_MAX, StaticType, WinsProfile};
+use crate::machines::wins::{MEMBERS_MAX, PeerRequest, PushPartner, StaticType, WinsProfile};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_language::Keys;
 use winstorm_language::diagnose::Diagnostic;
@@ -19,6 +19,9 @@ use winstorm_language::document::{Item, Span, Table};
 use winstorm_scenario::PlanBuilder;
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
+
+/// The source of the rule that a partner is admitted only in the direction of its entry.
+const BY_DIRECTION: &str = "MS-WINSRA 3.3.5.2";
 
 /// Emits the WINS warnings for the finished plan.
 pub(crate) fn warn_about_wins_servers(builder: &mut PlanBuilder<'_>) {
@@ -150,7 +153,11 @@ fn warn_about_partners(builder: &mut PlanBuilder<'_>, host: HostId, wins: &WinsP
     for pull in &wins.pull_from {
         let Some(partner) = theirs(pull.host) else { continue };
         let other = builder.plan.server_name(pull.host);
-        if !knows_it(partner) {
+        let is_served = partner.serves(host);
+        if !is_served && knows_it(partner) {
+            let text = format!("{own} pulls from {other}, which does not list it in `push_to`");
+            found.push((text, "the pulls will be refused; add the missing entry", BY_DIRECTION));
+        } else if !is_served {
             let text = format!("{own} pulls from {other}, which does not list it as a partner");
             found.push((
                 text,
@@ -180,8 +187,20 @@ fn warn_about_partners(builder: &mut PlanBuilder<'_>, host: HostId, wins: &WinsP
         }
     }
     for push in &wins.push_to {
-        if theirs(push.host).is_some_and(|partner| !knows_it(partner)) {
-            let other = builder.plan.server_name(push.host);
+        let Some(partner) = theirs(push.host) else { continue };
+        if partner.admits(host, PeerRequest::Notification) {
+            continue;
+        }
+        let other = builder.plan.server_name(push.host);
+        let PushPartner { update_count, at_start, on_address_change, .. } = push.settings;
+        if knows_it(partner) {
+            // An entry without a trigger only lets the other server pull.
+            if update_count.is_some() || at_start || on_address_change {
+                let text = format!("{own} notifies {other}, which does not list it in `pull_from`");
+                let hint = "the notifications will be refused; add the missing entry";
+                found.push((text, hint, BY_DIRECTION));
+            }
+        } else {
             let text = format!("{own} notifies {other}, which does not list it as a partner");
             found.push((
                 text,

@@ -408,6 +408,13 @@ pub enum Observation {
     MembersChanged { name: NetbiosName },
     /// An administrator wrote a record, bypassing the rules of registration and replication.
     Overwritten { name: NetbiosName },
+    /// An administrator has turned a record into a tombstone.
+    Tombstoned {
+        name: NetbiosName,
+        /// This server.
+        owner: Owner,
+        version: VersionId,
+    },
     /// This server assigned a new version ID to a record, so partners will pull the record.
     VersionAssigned {
         name: NetbiosName,
@@ -479,6 +486,15 @@ pub enum Observation {
         incoming: Owner,
         /// Whether the stored record was kept.
         kept: bool,
+    },
+    /// A replica is about to be rejected, because the holder of the stored record has answered its challenge.
+    /// By default, that record gets no new version, so the replica's owner does not learn of it.
+    HolderDefended {
+        name: NetbiosName,
+        /// The replica's owner.
+        incoming: Owner,
+        /// An address of the replica that the stored record lacks.
+        rival: Ipv4Addr,
     },
     /// A replica was not stored as it was sent, because of the stored record.
     ReplicaDeclined {

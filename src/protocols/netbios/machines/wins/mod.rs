@@ -54,8 +54,8 @@ pub use maintenance::schedule::Schedule;
 pub use mapping::{StaticError, StaticMapping, StaticType};
 pub use members::{MEMBERS_MAX, Members};
 pub use names::{NameTable, RecordPool};
+pub(crate) use partners::{Listing, PeerRequest, admits_peer, owner_wanted};
 pub use partners::{PULL_INTERVAL, Partner, PullPartner, PushPartner, ReplicationScope};
-pub(crate) use partners::{admits_peer, owner_wanted};
 pub(crate) use profile::MulticastSettings;
 pub use profile::{
     BackupSettings, CommitMode, GroupMask, ProfileError, UPDATE_COUNT, WinsProfile, WinsVersion,

@@ -68,6 +68,34 @@ pub enum ReplicationScope {
     DomainNames,
 }
 
+/// The partner lists of a server that have a certain peer.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Listing {
+    /// Whether the server pulls from the peer.
+    pub(crate) is_pulled: bool,
+    /// Whether the server may notify the peer.
+    pub(crate) is_notified: bool,
+}
+
+/// What a peer asks of a server.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum PeerRequest {
+    /// To be sent the owner-version map or records.
+    Pull,
+    /// To be pulled from.
+    Notification,
+}
+
+impl Listing {
+    /// Returns the listing of `partner`, or of a peer that is none.
+    pub(crate) fn of(partner: Option<&Partner>) -> Listing {
+        Listing {
+            is_pulled: partner.is_some_and(|partner| partner.pull.is_some()),
+            is_notified: partner.is_some_and(|partner| partner.push.is_some()),
+        }
+    }
+}
+
 impl ReplicationScope {
     /// Returns what a server with `profile` exchanges with `partner`, or with a peer that is none.
     pub(crate) fn of(profile: &WinsProfile, partner: Option<&Partner>) -> ReplicationScope {
@@ -130,10 +158,14 @@ pub(crate) fn owner_wanted(profile: &WinsProfile, owner: Owner) -> bool {
     }
 }
 
-/// Returns whether the settings in `profile` let a server serve the replication requests of a peer, which
-/// `is_partner` or not.
-pub(crate) fn admits_peer(profile: &WinsProfile, is_partner: bool) -> bool {
-    is_partner || !profile.only_configured_partners
+/// Returns whether the settings in `profile` let a server accept `request` from a peer with this `listing`.
+pub(crate) fn admits_peer(profile: &WinsProfile, listing: Listing, request: PeerRequest) -> bool {
+    let is_listed = match request {
+        _ if !profile.admits_by_direction => listing.is_pulled || listing.is_notified,
+        PeerRequest::Pull => listing.is_notified,
+        PeerRequest::Notification => listing.is_pulled,
+    };
+    is_listed || !profile.only_configured_partners
 }
 
 /// Returns `true` if the `PersonaNonGrata` list of banned owners prevents the service from starting

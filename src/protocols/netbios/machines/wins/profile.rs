@@ -373,6 +373,12 @@ profile! {
     #[key(registry = (PARAMETERS, WinsParameters::ONLY_CONFIGURED_PARTNERS, Plain))]
     only_configured_partners: bool = true;
 
+    /// Whether a partner is admitted only in the direction in which it is listed, as on real servers
+    /// (MS-WINSRA 3.3.5.2): it may pull only if it is in `push_to`, and notify only if it is in `pull_from`.
+    ///
+    /// Otherwise, either list admits it for both.
+    admits_by_direction: bool = false;
+
     /// Whether static records are sent to servers that are not configured partners.
     ///
     /// Versions up to Windows 2000 do so (MS-WINSRA `<7>`).
@@ -397,6 +403,17 @@ profile! {
     /// challenge (Q136571).
     #[key(advanced)]
     replica_beats_own: bool = !from(Nt40, 0);
+
+    /// Whether the server tells the holder of a replica to release the name, once its own client has
+    /// defended it (Windows 2000 Resource Kit), and gives its record a new version. The default follows
+    /// MS-WINSRA 3.2.5.5, and is a guess.
+    #[key(advanced)]
+    demands_rival_release: bool = false;
+
+    /// Whether a tombstone replaces the active replica of another owner, as Microsoft's help suggests.
+    /// The default follows MS-WINSRA figure 6, and is a guess.
+    #[key(advanced)]
+    foreign_tombstones_replace: bool = false;
 
     /// Whether the owner of a special group can change when the server merges a replica into it
     /// (Q168076).

@@ -206,6 +206,7 @@ impl Ctx<'_> {
         record.version = version;
         record.stamp = self.now.wall + self.core.profile.extinction_timeout;
         self.core.put(record, self.out);
+        self.observe(Observation::Tombstoned { name: *name, owner: self.core.own, version });
     }
 }
 

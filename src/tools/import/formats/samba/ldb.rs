@@ -128,7 +128,12 @@ fn record(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult
 fn partner(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult {
     let other =
         MachineRef::Address(entry.get("address", address)?.ok_or("the entry has no `address`")?);
-    let ways = entry.get("type", number::<u8>)?.unwrap_or(PULL | PUSH);
+    let mut ways = entry.get("type", number::<u8>)?.unwrap_or(PULL | PUSH);
+    if entry.texts("type").any(|text| text.starts_with("0x")) {
+        let why = "Samba 4.17 ignores a `type` in hexadecimal, so the partner gets both directions";
+        export.warn(line, LineIssue::warning(why));
+        ways = PULL | PUSH;
+    }
     if ways & (PULL | PUSH) == 0 {
         return Err(LineIssue::left_out(
             "the partner is neither a pull partner nor a push partner",

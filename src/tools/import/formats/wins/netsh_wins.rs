@@ -54,7 +54,7 @@ const OF_SERVER: [TagMeaning; 18] = [
     ("set pullparam", "state", WinsProfile::PERSISTENT_ASSOCIATIONS, flag),
     ("set pullparam", "interval", PartnerDefaultKeys::PULL_INTERVAL, seconds),
     ("set pullparam", "retry", WinsProfile::PULL_RETRIES, count),
-    ("set pushparam", "update", PartnerDefaultKeys::PUSH_AFTER_CHANGES, count),
+    ("set pushparam", "update", PartnerDefaultKeys::PUSH_AFTER_CHANGES, update_count),
     ("set burstparam", "state", WinsProfile::BURST_HANDLING, flag),
     ("set burstparam", "value", WinsProfile::BURST_QUEUE_SIZE, count),
     ("set logparam", "dbchange", WinsProfile::LOGGING, flag),
@@ -69,7 +69,7 @@ const OF_PARTNER: [TagMeaning; 7] = [
     ("set pushparam", "addchange", PushKeys::ON_ADDRESS_CHANGE, flag),
     ("set pullpartnerconfig", "start", PullKeys::AT, seconds),
     ("set pullpartnerconfig", "interval", PullKeys::INTERVAL, seconds),
-    ("set pushpartnerconfig", "update", PushKeys::AFTER_CHANGES, count),
+    ("set pushpartnerconfig", "update", PushKeys::AFTER_CHANGES, update_count),
 ];
 
 type ByTag<'a> = SortedMap<&'static str, &'a str>;
@@ -195,6 +195,11 @@ fn seconds(word: &str) -> LineResult<Option<SettingValue>> {
 
 fn count(word: &str) -> LineResult<Option<SettingValue>> {
     Ok(Some(u64::from(number::<u32>(word)?)).filter(|&count| count > 0).map(SettingValue::Number))
+}
+
+/// Parses a number of changes. Unlike in other counts, 0 is a value of its own: no notifications.
+fn update_count(word: &str) -> LineResult<Option<SettingValue>> {
+    Ok(Some(SettingValue::Number(number::<u32>(word)?.into())))
 }
 
 fn flag(word: &str) -> LineResult<Option<SettingValue>> {

@@ -74,7 +74,30 @@ fn a_partner_is_notified_only_if_it_has_a_change_count() {
     let text = scenario(&[partner("pushChangeCount: 1\npullRetryInterval: 5\n")]);
     assert_contains(&text, &["after_changes = 1 }", "pull_retry_step = \"5s\""]);
     assert_contains(&scenario(&[partner("pushChangeCount: 20\n")]), &["after_changes = 20 }"]);
-    assert!(!scenario(&[partner("pullInterval: 600\n")]).contains("push_to"));
+    assert!(!scenario(&[partner("pullInterval: 600\n")]).contains("after_changes"));
+}
+
+#[test]
+fn a_partner_keeps_the_directions_that_samba_gives_it() {
+    let directions = |attributes| {
+        let text = scenario(&[partner(attributes)]);
+        let (_, table) = text.split_once("[host.wins-1.wins]").expect("the server has settings");
+        let table = table.split("\n[").next().unwrap();
+        let has = |key| table.contains(&format!("\n{key} ="));
+        [
+            has("pull_from") || has("partners"),
+            has("push_to") || has("partners"),
+            has("admits_by_direction"),
+        ]
+    };
+    assert_eq!(directions("type: 1\n"), [true, false, true]);
+    assert_eq!(directions("type: 2\n"), [false, true, true]);
+    for both in ["type: 3\n", "pullInterval: 600\n", "type: 0x1\n", "type: 0x2\n"] {
+        assert_eq!(directions(both), [true, true, false], "{both}");
+    }
+    assert!(
+        partner("type: 0x2\n").warnings.iter().any(|warning| warning.why.contains("hexadecimal"))
+    );
 }
 
 #[test]

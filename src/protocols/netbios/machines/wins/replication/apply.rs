@@ -329,11 +329,19 @@ pub(super) fn apply_challenge_outcome(
         }
         ChallengeVerdict::KeepNewVersion => keep_defended(stored, &incoming, ctx),
         ChallengeVerdict::Keep { demand } => {
+            if let Some(rival) = incoming.addresses().find(|&other| !stored.has_address(other)) {
+                let NameRecord { name, owner, .. } = incoming;
+                ctx.observe(Observation::HolderDefended { name, incoming: owner, rival });
+            }
             if demand {
-                // The holder keeps the name. The other addresses in its response must release it.
+                // The holder keeps the name. The other addresses of the replica must release it.
                 let mut elsewhere = incoming.clone();
                 elsewhere.members.retain(|member| !stored.has_address(member.address));
                 demand_release(ctx.core, &elsewhere, None);
+            }
+            if rules.demands_rival_release {
+                // Without a new version, the other servers would keep the loser's address.
+                return keep_defended(stored, &incoming, ctx);
             }
             keep(&incoming, ctx)
         }

@@ -10,6 +10,7 @@
 //! are served or expected. Messages with the wrong handle are ignored, as are start messages with
 //! another major version. An unknown minor version is treated as the nearest lower one.
 
+use super::push::Unconfirmed;
 use super::{PullError, REQUEST_TIMEOUT};
 use crate::machines::wins::core::Ctx;
 use crate::machines::wins::io::StreamId;
@@ -74,6 +75,7 @@ pub(super) struct Association {
     /// Whether a request has ever been answered on this association. If so, losing the connection
     /// may only mean that the peer restarted, so it is worth reconnecting.
     pub(super) proven: bool,
+    pub(super) unconfirmed: Unconfirmed,
 }
 
 /// The effect of a message on the start handshake.
@@ -113,6 +115,7 @@ impl Association {
             asked: now,
             last_message: now,
             proven: false,
+            unconfirmed: Unconfirmed::default(),
         }
     }
 

@@ -105,6 +105,10 @@ pub struct ConflictRules {
     /// challenge response lists the addresses of both. This was observed on Windows Server 2003. If
     /// `false`, the stored record is kept.
     pub answer_may_merge: bool,
+    /// See [`WinsProfile::demands_rival_release`].
+    pub demands_rival_release: bool,
+    /// See [`WinsProfile::foreign_tombstones_replace`].
+    pub foreign_tombstones_replace: bool,
 }
 
 use Cell::{C, D, K, M, P, R, V};
@@ -227,6 +231,8 @@ impl ConflictRules {
             demand_after_silence: profile.demand_after_silence,
             asks_all_holders: profile.replica_challenge_joins,
             answer_may_merge: profile.replica_challenge_joins,
+            demands_rival_release: profile.demands_rival_release,
+            foreign_tombstones_replace: profile.foreign_tombstones_replace,
         }
     }
 }
@@ -260,6 +266,10 @@ pub fn decide(
     let Some(stored) = stored.filter(|stored| stored.owner != incoming.owner) else {
         return Decision::Replace;
     };
+    let is_tombstone = incoming.state == RecordState::Tombstone;
+    if rules.foreign_tombstones_replace && is_tombstone && stored.owner != own {
+        return Decision::Replace;
+    }
     if let Some(decision) = decide_static(rules, migrate_on, stored, incoming) {
         return decision;
     }
@@ -362,7 +372,7 @@ pub(crate) fn after_challenge(
     if !rules.answer_may_merge && incoming.kind == NameKind::Multihomed {
         ChallengeVerdict::KeepNewVersion
     } else if !rules.answer_may_merge || !has_all(incoming) {
-        ChallengeVerdict::Keep { demand: false }
+        ChallengeVerdict::Keep { demand: rules.demands_rival_release }
     } else if has_all(stored) {
         ChallengeVerdict::Join
     } else {

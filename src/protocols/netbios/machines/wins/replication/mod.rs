@@ -65,7 +65,7 @@ use crate::machines::wire::replication::{
 use apply::{ApplyOutcome, apply_challenge_outcome};
 use association::{Association, Handshake, Purpose, StartOutcome};
 use job::{Job, JobKind};
-use push::PendingPush;
+use push::{PendingPush, PushQueue};
 use recovery::Recovery;
 use samba::SambaSigns;
 use std::collections::VecDeque;
@@ -98,6 +98,14 @@ pub const JOBS: Limit = Limit {
     effect: "notifications are ignored, and their records come with the next periodic pull",
     source: None,
 };
+/// The size of the owner-version map beyond which a real server adds only owners that have records. A peer
+/// can announce any number of others.
+pub const OWNERS: Limit = Limit {
+    max: 1000,
+    unit: "known owners",
+    effect: "a new owner without records is not remembered, and is asked for again with each pull",
+    source: None,
+};
 /// The limit on the replicas that a real server queues while it has no version IDs available.
 const DEFERRED: Limit = Limit {
     max: 10_000,
@@ -124,7 +132,7 @@ struct PartnerState {
     failed_at: VecDeque<SimTime>,
     /// The number of version IDs that this server has assigned since it last notified the partner.
     increments: u32,
-    pending: Option<PendingPush>,
+    pending: PushQueue,
     /// The end of the last standard or notified pull in which the partner did not fail.
     last_success: Option<SimTime>,
     /// The standard and notified pulls that have failed since then.
@@ -528,6 +536,7 @@ impl Replication {
     fn on_message(&mut self, stream: StreamId, message: Message, ctx: &mut Ctx<'_>) {
         let association = self.associations.get_mut(&stream).expect("the message came from it");
         association.last_message = ctx.now.time;
+        association.unconfirmed.pushes.clear();
         let peer = association.peer;
         let about = EventSubject::peer(peer);
         if !message.is_wins() {
@@ -599,7 +608,7 @@ impl Replication {
 
     /// Resumes the notification or pull that was waiting for the association to open.
     fn on_association_opened(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
-        self.flush_notification(self.associations[&stream].peer, ctx);
+        self.flush_notifications(self.associations[&stream].peer, ctx);
         if self.current.as_mut().is_some_and(|job| job.opened(stream)) {
             self.advance(ctx);
         } else if self.current.is_none() {
@@ -637,15 +646,8 @@ impl Replication {
         if lost.purpose != Purpose::Serve && (waited || !lost.is_open()) {
             self.communication_failed(lost.peer, ctx.now.time);
         }
-        if lost.purpose != Purpose::Serve
-            && !lost.is_open()
-            && let Some(index) = self.partner_index(lost.peer)
-            && self.states[index].pending.take().is_some()
-        {
-            ctx.observe(Observation::NotificationFailed { partner: lost.peer });
-        }
-        if lost.purpose == Purpose::Notify && lost.is_open() {
-            self.flush_notification(lost.peer, ctx);
+        if matches!(lost.purpose, Purpose::Pull | Purpose::Notify) {
+            self.notifications_lost(&lost, error, ctx);
         }
         self.job_lost(&lost, error, ctx);
         self.advance(ctx);

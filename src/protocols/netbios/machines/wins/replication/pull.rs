@@ -24,8 +24,8 @@
 use super::apply::{ApplyOutcome, admit_replica, apply, blocking_static, from_wire};
 use super::job::{Fetch, Job, JobKind, Offer, PullWait};
 use super::recovery::recovers_own_records;
-use super::verify::compare;
-use super::{Association, BACKOFF_INTERVALS, FailedPulls, PullError, Purpose, Replication};
+use super::verify::{compare, store_missing};
+use super::{Association, BACKOFF_INTERVALS, FailedPulls, OWNERS, PullError, Purpose, Replication};
 use crate::machines::wins::core::Ctx;
 use crate::machines::wins::events::WinsEvent;
 use crate::machines::wins::io::{EventSubject, Observation, PullKind, StreamId, WinsOutput};
@@ -270,6 +270,10 @@ impl Replication {
         let about = EventSubject::peer(fetch.from);
         if records.is_empty() {
             ctx.log_about(WinsEvent::NoRecordsInRange, about);
+            let is_new = !fetch.refill && ctx.core.pulled_up_to(fetch.owner) == VersionId::ZERO;
+            if is_new && ctx.has_reached(&OWNERS, ctx.core.owner_versions().count()) {
+                return;
+            }
         } else {
             ctx.core.log_detail(WinsEvent::RecordsPulled, about, ctx.out);
         }
@@ -348,7 +352,8 @@ impl Replication {
         BatchOutcome::Complete
     }
 
-    /// Compares the records received in a verification with the local replicas.
+    /// Compares the records received in a verification with the local replicas, and stores those that this
+    /// server lacks.
     fn verify_records(&mut self, fetch: Fetch, records: &[ReplicaRecord], ctx: &mut Ctx<'_>) {
         let held: Vec<NameRecord> = records
             .iter()
@@ -359,6 +364,11 @@ impl Replication {
         let statics = self.verification.is_check();
         let compared = compare(fetch.owner, fetch.min..=fetch.max, &held, statics, ctx);
         self.current_job().compared += compared;
+        // Samba asks only for the versions that it has.
+        if !ctx.core.profile.version.is_samba() {
+            let scope = ctx.scope(self.partner(fetch.from));
+            store_missing(fetch.owner, records, scope, ctx);
+        }
     }
 
     /// Finishes the current pull and closes any associations that are not persistent. If a

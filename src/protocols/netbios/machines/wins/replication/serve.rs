@@ -1,14 +1,14 @@
 //! Handling of partners' map requests, record requests and notifications (MS-WINSRA 3.2.5, 3.3.5).
 //!
-//! A configured partner may pull, whether it is a push or a pull partner. Any other server is
-//! refused (Q137849) unless the profile allows it (`RplOnlyWCnfPnrs`).
+//! A configured partner is admitted, if the profile says so only in the direction of its entry. Any other
+//! server is refused (Q137849) unless the profile allows it (`RplOnlyWCnfPnrs`).
 
 use super::apply::{in_scope, to_wire};
 use super::{JOBS, Job, JobKind, PullError, Purpose, RATE_MIN, Replication};
 use crate::machines::wins::core::Ctx;
 use crate::machines::wins::events::WinsEvent;
 use crate::machines::wins::io::{EventSubject, Observation, StreamId, WinsOutput};
-use crate::machines::wins::partners::admits_peer;
+use crate::machines::wins::partners::{Listing, PeerRequest, admits_peer};
 use crate::machines::wins::record::{NameRecord, Owner, RecordState, VersionId};
 use crate::machines::wins::security::policy::Refusal;
 use crate::machines::wire::replication::{Message, Notification, OwnerRecord};
@@ -29,15 +29,24 @@ impl Replication {
         ctx.core.owner_versions().map(record).collect()
     }
 
-    /// Returns the peer's address if it may be served. Otherwise logs `event`, aborts the
+    /// Returns the peer's address if its `request` is accepted. Otherwise logs the refusal, aborts the
     /// association and returns `None`.
-    fn admit(&mut self, stream: StreamId, event: WinsEvent, ctx: &mut Ctx<'_>) -> Option<Ipv4Addr> {
+    fn admit(
+        &mut self,
+        stream: StreamId,
+        request: PeerRequest,
+        ctx: &mut Ctx<'_>,
+    ) -> Option<Ipv4Addr> {
         let peer = self.associations[&stream].peer;
-        let is_partner = self.partner_index(peer).is_some();
-        let policy_allows = is_partner || ctx.core.non_partner_may_read(peer);
-        if admits_peer(&ctx.core.profile, is_partner) && policy_allows {
+        let partner = self.partner(peer);
+        let policy_allows = partner.is_some() || ctx.core.non_partner_may_read(peer);
+        if admits_peer(&ctx.core.profile, Listing::of(partner), request) && policy_allows {
             return Some(peer);
         }
+        let event = match request {
+            PeerRequest::Pull => WinsEvent::PullRefused,
+            PeerRequest::Notification => WinsEvent::NotificationRefused,
+        };
         ctx.log_about(event, EventSubject::peer(peer));
         self.abort(stream, PullError::Abandoned, ctx);
         None
@@ -49,7 +58,7 @@ impl Replication {
     }
 
     pub(super) fn serve_map(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
-        if let Some(peer) = self.admit(stream, WinsEvent::PullRefused, ctx) {
+        if let Some(peer) = self.admit(stream, PeerRequest::Pull, ctx) {
             let handle = self.associations[&stream].peer_handle;
             ctx.send(stream, &Message::map_response(handle, Self::announced_map(peer, ctx)));
         }
@@ -63,7 +72,7 @@ impl Replication {
         wanted: OwnerRecord,
         ctx: &mut Ctx<'_>,
     ) {
-        let Some(peer) = self.admit(stream, WinsEvent::PullRefused, ctx) else { return };
+        let Some(peer) = self.admit(stream, PeerRequest::Pull, ctx) else { return };
         let owner = Owner(wanted.owner);
         let first = VersionId(wanted.version_min);
         let is_samba = self.is_request_of_samba(stream, owner, first, ctx);
@@ -130,46 +139,62 @@ impl Replication {
         ctx.out.push(WinsOutput::StreamSend { stream, bytes });
     }
 
-    /// Handles an update notification by queuing a pull from its sender.
+    /// Handles an update notification by queuing a pull from its sender. The notification may arrive on any
+    /// association, because a persistent one serves both sides (MS-WINSRA 3.1.5.1).
     pub(super) fn on_notification(
         &mut self,
         stream: StreamId,
         notification: Notification,
         ctx: &mut Ctx<'_>,
     ) {
-        if self.associations[&stream].purpose != Purpose::Serve {
-            return;
-        }
-        let Some(from) = self.admit(stream, WinsEvent::NotificationRefused, ctx) else { return };
+        let Some(from) = self.admit(stream, PeerRequest::Notification, ctx) else { return };
+        let Notification { propagate, persistent, owners, initiator } = notification;
+        // A peer that has connected only to notify waits for this server to pull over that connection.
+        let is_reversed = !persistent && self.associations[&stream].purpose == Purpose::Serve;
         if !self.may_write(from, ctx) {
             ctx.observe(Observation::Refused { name: None, from, reason: Refusal::ReadOnlyPeer });
             // A persistent association also carries the peer's own pulls, which are allowed.
-            if !notification.persistent {
+            if is_reversed {
                 self.abort(stream, PullError::Abandoned, ctx);
             }
             return;
         }
         ctx.core.log_detail(WinsEvent::NotificationAccepted, EventSubject::peer(from), ctx.out);
-        let reversed = (!notification.persistent).then_some(stream);
-        if ctx.has_reached(&JOBS, self.jobs.len()) {
-            // A peer that waits for this server to pull over its connection must be released.
-            if reversed.is_some() {
-                self.abort(stream, PullError::Abandoned, ctx);
-            }
-            return;
-        }
-        let Notification { propagate, persistent, owners, initiator } = notification;
+
         let kind = JobKind::Notified { from, propagate, initiator };
-        // Equal notifications on a persistent association share one queued pull.
-        let absorbs = |job: &&mut Job| job.kind == kind && job.reversed_stream.is_none();
-        if persistent && let Some(job) = self.jobs.iter_mut().find(absorbs) {
-            job.offer(from, &owners);
-        } else {
-            let mut job = Job { kind, reversed_stream: reversed, ..Job::default() };
-            job.offer(from, &owners);
-            job.responded.push(from);
+        let reversed_stream = is_reversed.then_some(stream);
+        let mut job = Job { kind, reversed_stream, responded: vec![from], ..Job::default() };
+        job.offer(from, &owners);
+        if let Some(earlier) = self.superseded_job(&job) {
+            *earlier = job;
+        } else if !ctx.has_reached(&JOBS, self.jobs.len()) {
             self.jobs.push_back(job);
+        } else if is_reversed {
+            return self.abort(stream, PullError::Abandoned, ctx);
         }
         self.advance(ctx);
+    }
+
+    /// Returns the queued pull for an earlier notification of the same kind as that of `job`, whose map
+    /// the later one includes.
+    ///
+    /// A plain notification must not overtake a propagating one of its sender. That one would then bring
+    /// nothing new, and not be passed on.
+    fn superseded_job(&mut self, job: &Job) -> Option<&mut Job> {
+        let JobKind::Notified { from: sender, propagate: is_propagating, .. } = job.kind else {
+            unreachable!("only a notification supersedes a pull");
+        };
+        for queued in self.jobs.iter_mut().rev() {
+            if queued.kind == job.kind && queued.reversed_stream == job.reversed_stream {
+                return Some(queued);
+            }
+            if let JobKind::Notified { from, propagate: true, .. } = queued.kind
+                && from == sender
+                && !is_propagating
+            {
+                break;
+            }
+        }
+        None
     }
 }

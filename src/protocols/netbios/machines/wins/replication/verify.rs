@@ -9,12 +9,15 @@
 //! The records are requested from the owner. With `UseRplPnrs`, an owner that is not a pull partner
 //! is replaced by a random one that is.
 
+use super::apply::{admit_replica, apply};
 use super::job::{Fetch, next_due};
 use super::{Job, JobKind, Replication};
 use crate::machines::wins::core::Ctx;
 use crate::machines::wins::events::WinsEvent;
 use crate::machines::wins::io::{EventSubject, Observation};
+use crate::machines::wins::partners::ReplicationScope;
 use crate::machines::wins::record::{NameRecord, Owner, VersionId};
+use crate::machines::wire::replication::{ReplicaRecord, ReplicaState};
 use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
@@ -214,10 +217,27 @@ pub(super) fn compare(
                 ctx.core.delete(&record.name, &record.scope, ctx.out);
                 if let Some(&other) = by_version.get(&record.version) {
                     ctx.log_about(WinsEvent::SameVersionOtherName, EventSubject::record(&record));
-                    super::apply::apply(other.clone(), ctx);
+                    apply(other.clone(), ctx);
                 }
             }
         }
     }
     count
+}
+
+/// Stores the active `records` of `owner` for whose names this server has no record at all (KB 302972). They
+/// pass the filters of this server, but not those of the partners through which it usually gets them.
+pub(super) fn store_missing(
+    owner: Owner,
+    records: &[ReplicaRecord],
+    scope: ReplicationScope,
+    ctx: &mut Ctx<'_>,
+) {
+    for wire in records.iter().filter(|wire| wire.state == ReplicaState::Active) {
+        if ctx.core.names.get(&wire.name, &wire.scope).is_none()
+            && let Some(record) = admit_replica(wire, owner, scope, ctx)
+        {
+            apply(record, ctx);
+        }
+    }
 }

@@ -12,7 +12,7 @@
 //! 2. Store the record.
 //! 3. Respond. A response waits only for the commit of the operations that precede it.
 
-use super::reply::NameRequest;
+use super::reply::{Arrival, NameRequest};
 use crate::machines::wins::core::{ChallengeOutcome, Core, Ctx};
 use crate::machines::wins::events::WinsEvent;
 use crate::machines::wins::injected_bugs::WinsInjectedBug;
@@ -23,9 +23,9 @@ use crate::machines::wins::record::{
 };
 use crate::machines::wins::security::policy::{ChangeSource, Refusal};
 use std::borrow::Cow;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::WallTime;
-use winstorm_wire::name_service::Rcode;
+use winstorm_wire::name_service::{NamePacket, Opcode, Rcode, peek};
 use winstorm_wire::{ScopeId, Suffix};
 
 /// The placeholder address of a normal group. WINS does not record the members of such a group, so
@@ -99,6 +99,25 @@ fn decide(
                 Decision::Challenge
             }
         }
+    }
+}
+
+impl Core {
+    /// Returns whether the datagram `bytes` is a refresh that would now change only time stamps.
+    pub fn is_plain_refresh(&self, from: SocketAddrV4, bytes: &[u8], wall: WallTime) -> bool {
+        let is_refresh = peek(bytes).is_some_and(|(_, flags)| {
+            matches!(flags.opcode(), Opcode::Refresh | Opcode::RefreshAlternate)
+        });
+        if !is_refresh {
+            return false;
+        }
+        let Ok(packet) = NamePacket::decode(bytes) else { return false };
+        let Some(request) = NameRequest::from_packet(&packet, from, Arrival::InTurn) else {
+            return false;
+        };
+        let stored = self.names.get(&request.name, &request.scope);
+        let kind = request.kind(&self.profile);
+        decide(self, stored.as_deref(), kind, request.address, wall) == Decision::Restamp
     }
 }
 

@@ -9,6 +9,7 @@ mod documented_bugs;
 mod hardening;
 mod housekeeping;
 mod long_pulls;
+mod notifications;
 mod operators;
 mod peers;
 mod policy;
