@@ -45,6 +45,14 @@ fn a_partner_can_be_admitted_in_one_direction_only() {
     assert!(holds(&run_with(&by_direction(PULLERS), &[other_half]), "arrives"));
 }
 
+#[test]
+fn check_names_the_missing_half_of_a_push_that_only_a_step_triggers() {
+    let text = by_direction(&pushers()).replace("push_to", "push_after_changes = 0, push_to");
+    let warnings = warnings_of(&text);
+    assert_contains(&warnings, &["north notifies south, which does not list it in `pull_from`"]);
+    assert!(!warnings.contains("south notifies"), "{warnings}");
+}
+
 // rule: assoc/notification-repeated
 #[test]
 fn the_first_push_reaches_a_partner_that_has_restarted() {
@@ -210,6 +218,32 @@ fn a_rejected_tombstone_of_a_step_is_a_warning_and_a_guess_with_a_key() {
 
     let other = run_with(RETIRED, &[TOMBSTONE, "host.spoke.wins.foreign_tombstones_replace=true"]);
     assert!(holds(&other, "goes") && !other.warnings.concat().contains("tombstone"));
+}
+
+#[test]
+fn why_finds_the_rejected_tombstone_behind_a_dispute_and_the_stopped_server_behind_a_lag() {
+    let limit = |name| {
+        format!("expect=[{{ always = 'x', metric = {{ name = '{name}', at_most = '1d' }} }}]")
+    };
+    let dispute = printed(0, "why", RETIRED, &[TOMBSTONE, &limit("replication.dispute_time")]);
+    assert_contains(&dispute, &["spoke rejected the tombstone of PC<20>"]);
+
+    let accepted = "host.spoke.wins.foreign_tombstones_replace=true";
+    let listed = RETIRED.replace("partners = ['spoke']", "partners = ['old', 'spoke']");
+    let lag = printed(0, "why", &listed, &[TOMBSTONE, accepted, &limit("replication.lag")]);
+    assert_contains(&lag, &["old lost power", "WINS does not run on old"]);
+}
+
+#[test]
+fn why_does_not_blame_a_stopped_server_for_a_lag_that_ended_without_it() {
+    let set = [
+        "duration=2d",
+        "fault.spoke={ at = '4h', lasts = '10h', power_cut = 'spoke' }",
+        "step=[{ at = '5h', tombstone_record = { on = 'hub', name = 'PC#20' } }]",
+        "expect=[{ always = 'x', metric = { name = 'replication.lag', at_most = '2h' } }]",
+    ];
+    let why = printed(0, "why", RETIRED, &set);
+    assert!(why.contains("WINS does not run on spoke") && !why.contains("run on old"), "{why}");
 }
 
 #[test]

@@ -2,6 +2,8 @@
 
 use super::{printed, run_with};
 use crate::support::assert_contains;
+use crate::support::files::read_file;
+use winstorm_test_support::root;
 
 #[test]
 fn a_fault_that_did_harm_without_dropping_a_packet_has_touched_something() {
@@ -76,4 +78,10 @@ fn why_tells_the_story_of_a_returning_laptop_in_its_order() {
     for false_statement in ["old address", "new address", "pulls only higher"] {
         assert!(!why.contains(false_statement), "{why}");
     }
+}
+
+#[test]
+fn the_limits_say_that_a_profile_has_only_the_defects_of_the_gallery() {
+    let page = read_file(root().join("docs/protocols/validation.md"));
+    assert_contains(&page, &["A profile has only those defects"]);
 }

@@ -354,7 +354,7 @@ impl Case<'_, '_> {
                 |hop: &Wait| hop.until == Some(end) && next.is_none_or(|next| next.from == hop.to);
             // One pull delivers the records of several owners. The oldest has waited longest.
             let hop = pending.copied().min_by_key(|hop| (!is_on_route(hop), hop.since));
-            let outage = self.oldest_outage(end, goal);
+            let outage = self.oldest_outage(end, period.end, goal);
             let challenge = self.challenge_ending(end..=end, None);
             let is_other_known = outage.is_some() || goal == Goal::Delivery && challenge.is_some();
             let hop = hop.filter(|hop| !agree && (is_on_route(hop) || !is_other_known));
@@ -398,12 +398,20 @@ impl Case<'_, '_> {
         fitting.copied().min_by_key(|own| own.since)
     }
 
-    /// Returns the start of the oldest outage just before `end`, and its server.
-    fn oldest_outage(&self, end: SimTime, goal: Goal) -> Option<(SimTime, HostId)> {
+    /// Returns the start of the oldest outage just before `end`, and its server. The wait for `goal` lasted
+    /// until `reached`.
+    fn oldest_outage(
+        &self,
+        end: SimTime,
+        reached: SimTime,
+        goal: Goal,
+    ) -> Option<(SimTime, HostId)> {
         let outage_of = |server| {
             let Some(past) = self.past(server) else { return Some((SimTime::ZERO, server)) };
             let (phase, &availability) = past.availability.before(end);
-            goal.is_hindered_by(availability).then_some((phase.start, server))
+            // A delivery that was made during the outage has not waited for it.
+            let is_bystander = goal == Goal::Delivery && reached < self.at && reached < phase.end;
+            (goal.is_hindered_by(availability) && !is_bystander).then_some((phase.start, server))
         };
         self.plan.wins_servers().filter_map(outage_of).min()
     }

@@ -8,7 +8,7 @@ use super::case::{Case, clock, reason};
 use super::critical_path::MainWait;
 use super::divergence::{Delay, Delays, Goal};
 use super::replication::{BarredReplica, Hop};
-use crate::history::wins::details::{PullState, Wait};
+use crate::history::wins::details::{Availability, PullState, Wait};
 use crate::history::wins::propagation::EntryId;
 use crate::history::wins::recorder::WinsHistory;
 use crate::keys::servers::WinsPlanExt;
@@ -66,9 +66,13 @@ impl<'a> Case<'a, '_> {
             return false;
         };
         for &server in servers {
-            if period.end == self.at
-                && propagation.open_lack(server, entry).is_some()
-                && self.never_corrected(&self.wrong_answer(server, entry))
+            if period.end < self.at || propagation.open_lack(server, entry).is_none() {
+                continue;
+            }
+            let wrong = self.wrong_answer(server, entry);
+            let kept = self.record(wrong.server, wrong.name, &wrong.scope);
+            if kept.is_some_and(|kept| self.step_tombstone_rejected(wrong.server, &kept))
+                || self.never_corrected(&wrong)
             {
                 return true;
             }
@@ -194,6 +198,9 @@ impl<'a> Case<'a, '_> {
     /// Reports what holds up the record that will end the longest lag, which began at `from`.
     fn pending_wait(&mut self, from: SimTime, wrong: &WrongAnswer) -> bool {
         let mut delays = Delays::default();
+        let last_stop = self.past(wrong.server).and_then(|past| past.last_stop());
+        let was_down_throughout =
+            self.wins(wrong.server).is_none() && last_stop.is_some_and(|at| at <= from);
         let is_explained = match self.right_record(wrong) {
             Some(record) => {
                 if let Some(Hop { from, to }) = self.next_hop(&record, wrong.server)
@@ -203,6 +210,10 @@ impl<'a> Case<'a, '_> {
                     (_, delays) = self.route_of(&record, last);
                 }
                 self.not_replicated(&record, wrong.server)
+            }
+            None if was_down_throughout => {
+                delays.set(from..self.at, Some(Delay::Outage(wrong.server, Availability::Stopped)));
+                self.server_down(wrong.server, "It pulls nothing.")
             }
             None => {
                 let propagation = &self.replication_history().convergence.propagation;

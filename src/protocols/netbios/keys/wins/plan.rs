@@ -19,6 +19,12 @@ use winstorm_sim::HostId;
 /// WINS server.
 pub(crate) struct NewPartners(pub HostId);
 
+/// A marker in the plan that records that a scenario step makes `server` notify `partner`, or all partners.
+pub(crate) struct ForcedPush {
+    pub server: HostId,
+    pub partner: Option<HostId>,
+}
+
 /// A marker in the plan for a WINS server whose `dns_proxy` could change the results.
 #[derive(Debug)]
 pub(super) struct UnsimulatedDnsProxy(pub HostId);

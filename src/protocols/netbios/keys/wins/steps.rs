@@ -3,7 +3,7 @@
 use super::current::current_host;
 use super::describe::{describe_mapping, describe_partners};
 use super::keywords::{PULLS, PUSHES, PartnerDefaultKeys, StaticKeys};
-use super::plan::{NewPartners, partners_of};
+use super::plan::{ForcedPush, NewPartners, partners_of};
 use super::server_config::{
     PartnerLists, Partners, read_lmhosts, read_partners, static_mapping, wins_host, wins_services,
 };
@@ -466,13 +466,12 @@ fn replicate(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let whom = partner.map_or("all partners".into(), |partner| builder.plan.server_name(partner));
     let on = if propagate { ", with propagation" } else { "" };
     let description = format!("{} {what} {whom}{on}", builder.plan.server_name(server));
-    let partner = partner.map(|server| builder.plan.server_address(server));
-    let action = if push {
-        OperatorAction::PushNow { partner, propagate }
-    } else {
-        OperatorAction::PullNow { partner }
-    };
-    Some(operation(server, description, action))
+    let address = partner.map(|server| builder.plan.server_address(server));
+    if !push {
+        return Some(operation(server, description, OperatorAction::PullNow { partner: address }));
+    }
+    let action = OperatorAction::PushNow { partner: address, propagate };
+    Some(operation(server, description, action).with_fact(ForcedPush { server, partner }))
 }
 
 #[derive(Keys)]

@@ -4,7 +4,7 @@
 //! Each warning about a harmful configuration cites the Knowledge Base article that describes it.
 
 use super::keywords::{PullKeys, PushKeys, ServerKeys};
-use super::plan::NewPartners;
+use super::plan::{ForcedPush, NewPartners};
 use super::samba::warn_about_samba;
 use crate::keys::assignments::{Assignee, NameAssignment};
 use crate::keys::host::NetbiosKeys;
@@ -194,8 +194,11 @@ fn warn_about_partners(builder: &mut PlanBuilder<'_>, host: HostId, wins: &WinsP
         let other = builder.plan.server_name(push.host);
         let PushPartner { update_count, at_start, on_address_change, .. } = push.settings;
         if knows_it(partner) {
+            let is_forced = builder.plan.facts::<ForcedPush>().any(|(_, step)| {
+                step.server == host && step.partner.is_none_or(|partner| partner == push.host)
+            });
             // An entry without a trigger only lets the other server pull.
-            if update_count.is_some() || at_start || on_address_change {
+            if update_count.is_some() || at_start || on_address_change || is_forced {
                 let text = format!("{own} notifies {other}, which does not list it in `pull_from`");
                 let hint = "the notifications will be refused; add the missing entry";
                 found.push((text, hint, BY_DIRECTION));
