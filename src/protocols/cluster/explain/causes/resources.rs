@@ -64,7 +64,9 @@ impl Case<'_, '_> {
             let rank = |work: &&Work| {
                 // A failed resource that starts just as another is online has waited for that one.
                 let is_restart = work.until == until && work.activity == Activity::Failed;
-                let weight = (matters(work.resource), !is_restart, work.activity);
+                // Of two failed resources, one may only wait for the other, on which the node has given up.
+                let is_given_up = work.gave_up.is_some();
+                let weight = (matters(work.resource), !is_restart, work.activity, is_given_up);
                 (work.until == until, weight, Reverse(work.start.at))
             };
             match under_way.max_by_key(rank) {
