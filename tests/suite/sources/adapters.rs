@@ -32,6 +32,9 @@ resource.ip = { type = 'ip-address', address = '10.1.0.50' }
 resource.name = { type = 'network-name', name = 'FILES', depends_on = ['ip'] }
 ";
 const NT40: &str = "host.node-{1..2}.profile=nt40";
+const SHORT: &str = "expect=[{ always = 'short', downtime = { group = 'files', at_most = '1s' } }]";
+const NODE_2_OFF: &str = "fault.off={ at = '15min', power_cut = 'node-2' }";
+const CLUSTER_GROUP_ON_NODE_1: &str = "cluster.c.group.cluster-group.starts_on=node-1";
 
 fn failover_cluster() -> String {
     let text = CLUSTER.replace("'w2k'", "'w2022'");
@@ -99,11 +102,13 @@ fn the_pings_are_a_guess_only_for_a_failover_cluster() {
 #[test]
 fn why_blames_the_adapter_and_not_the_preferred_owners() {
     let stays = printed(0, "why", CLUSTER, &[NT40]);
-    assert_contains(&stays, &["leaves group files on node-1", "`pings_gateway` is false"]);
+    assert_contains(
+        &stays,
+        &["`deaf`", "leaves group files on node-1", "`pings_gateway` is false"],
+    );
     assert!(!stays.contains("preferred"), "{stays}");
 
-    let limit = "expect=[{ always = 'short', downtime = { group = 'files', at_most = '1s' } }]";
-    let moves = printed(0, "why", CLUSTER, &[limit]);
+    let moves = printed(0, "why", CLUSTER, &[SHORT]);
     assert_contains(&moves, &["answers the pings of another node but not its own"]);
     assert_contains(&moves, &["from node-1 to node-2 arrive, but the replies are lost"]);
 
@@ -112,10 +117,115 @@ fn why_blames_the_adapter_and_not_the_preferred_owners() {
 }
 
 #[test]
+fn why_says_that_a_network_for_clients_alone_is_not_tested() {
+    let client = "cluster.c.networks.public=client";
+    let why = printed(0, "why", CLUSTER, &[client]);
+    assert_contains(
+        &why,
+        &["`deaf`", "send no heartbeats on network public", "networks.public = client"],
+    );
+    assert!(!why.contains("preferred"), "{why}");
+
+    let both = printed(0, "why", CLUSTER, &[client, NT40]);
+    assert_contains(&both, &["(its role is client) and ping no gateway"]);
+}
+
+#[test]
+fn why_blames_a_partition_that_keeps_the_clients_from_the_owner_alone() {
+    let cut = "fault.deaf={ label = 'deaf', at = '10min', partition = ['pc', 'node-1'] }";
+    let why = printed(0, "why", CLUSTER, &[cut]);
+    assert_contains(&why, &["`deaf`", "clients cannot reach node-1"]);
+    assert!(!why.contains("preferred") && !why.contains("interface has failed"), "{why}");
+}
+
+#[test]
+fn why_speaks_of_the_owners_interface_only_if_it_has_failed_for_the_clients() {
+    let router = "fault.gateway={ at = '12min', router_down = 'gateway' }";
+    for set in [
+        &["fault.deaf.cut_network.nodes=node-2"][..],
+        &["fault.deaf.at=12min", "fault.deaf.lasts=1s"],
+        &["fault.deaf.cut_network.nodes=node-2", "cluster.c.networks.public=client"],
+        &["fault.deaf.cut_network.network=heart", "cluster.c.networks.heart=all"],
+        &[
+            "fault.deaf.cut_network={ network = 'heart', nodes = 'node-1' }",
+            "cluster.c.networks.heart=all",
+        ],
+    ] {
+        let why = printed(0, "why", CLUSTER, &[set, &[router, SHORT]].concat());
+        assert!(why.contains("`gateway`") && !why.contains("interface has failed"), "{why}");
+    }
+}
+
+#[test]
+fn why_blames_the_fault_that_prevented_a_failover() {
+    let heart =
+        "fault.heart={ at = '6min', cut_network = { network = 'heart', nodes = 'node-2' } }";
+    let why = printed(0, "why", CLUSTER, &[heart]);
+    assert!(why.contains("halted its cluster service") && !why.contains("preferred"), "{why}");
+
+    let why =
+        printed(0, "why", CLUSTER, &["fault.gateway={ at = '5min', router_down = 'gateway' }"]);
+    assert!(why.contains("the fault `gateway`") && !why.contains("preferred"), "{why}");
+}
+
+#[test]
+fn a_cluster_group_without_an_address_is_reached_through_any_member() {
+    let is_out = |text: &str, set: &[&str]| {
+        let result = run_with(text, &[set, &[CLUSTER_GROUP_ON_NODE_1]].concat());
+        result.warnings.iter().any(|warning| warning.contains("\"cluster-group\""))
+    };
+    for text in [CLUSTER.to_string(), failover_cluster()] {
+        assert!(!is_out(&text, &[]), "{text}");
+        assert!(!is_out(&text, &["fault.deaf.cut_network.way=both"]), "{text}");
+        assert!(is_out(&text, &["fault.deaf.cut_network.nodes=node-*"]), "{text}");
+        assert!(is_out(&text, &[NODE_2_OFF]), "{text}");
+        assert!(!is_out(&text, &[NODE_2_OFF, "fault.off.lasts=10min"]), "{text}");
+    }
+    assert!(is_out(CLUSTER, &["step=[{ at = '12min', hang_cluster_service = 'node-2' }]"]));
+    // With an address, it is used there, like any other group.
+    assert!(is_out(CLUSTER, &[NT40, "cluster.c.address=10.1.0.40"]));
+}
+
+#[test]
+fn why_does_not_say_that_an_earlier_fault_began_the_outage_of_the_cluster_group() {
+    let limit = SHORT.replace("'files'", "'cluster-group'").replace("'1s'", "'5min'");
+    let deaf = "fault.too={ at = '15min', cut_network = { network = 'public', nodes = 'node-2' } }";
+    for second in [NODE_2_OFF, deaf] {
+        let why = printed(0, "why", CLUSTER, &[CLUSTER_GROUP_ON_NODE_1, second, &limit]);
+        assert_contains(&why, &["began it At 00:15:00.000, clients reach neither node-1 nor"]);
+    }
+}
+
+#[test]
+fn nodes_whose_heartbeats_use_another_network_in_each_direction_are_not_split() {
+    let heart = "fault.heart={ at = '10min', \
+                 cut_network = { network = 'heart', nodes = 'node-2', way = 'in' } }";
+    let result = run_with(CLUSTER, &[CLUSTER_GROUP_ON_NODE_1, heart]);
+    assert!(holds(&result, "moves") && !result.warnings.concat().contains("cluster-group"));
+    assert!(result.metric("cluster.detection_time").is_none());
+}
+
+#[test]
+fn the_run_counts_every_packet_that_a_fault_drops() {
+    let broadcast = "step=[{ at = '20min', lookup = { on = 'pc', name = 'node-1' } }]";
+    for set in [
+        "duration=30min",
+        "fault.gateway={ at = '5min', router_down = 'gateway' }",
+        "fault.deaf={ label = 'deaf', at = '0s', partition = ['node-1', 'pc'] }",
+        "fault.deaf={ label = 'deaf', at = '0s', loss = { odds = '100%', on = 'pc' } }",
+    ] {
+        let result = run_with(CLUSTER, &["host.pc={ on = 'public', nbt = {} }", broadcast, set]);
+        let hits = result.faults.iter().filter_map(|fault| fault.packets);
+        let by_faults: u64 = hits.map(|hit| hit.count).sum();
+        assert!(by_faults > 0, "{set}");
+        assert!(by_faults as f64 <= figure(&result, "net.dropped"), "{by_faults} with {set}");
+    }
+}
+
+#[test]
 fn why_explains_a_downtime_by_the_adapter_too() {
-    let limit = "expect=[{ always = 'short', downtime = { group = 'files', at_most = '1s' } }]";
-    assert_contains(&printed(0, "why", CLUSTER, &[NT40, limit]), &["`pings_gateway` is false"]);
-    assert!(!printed(0, "why", CLUSTER, &[limit]).contains("The cluster leaves"));
+    assert_contains(&printed(0, "why", CLUSTER, &[NT40, SHORT]), &["`pings_gateway` is false"]);
+    assert!(!printed(0, "why", CLUSTER, &[SHORT]).contains("The cluster leaves"));
 }
 
 #[test]

@@ -11,7 +11,8 @@ metrics! {
     BYTES = "net.bytes", "Network traffic", "bytes", Neither, always,
         "The total size of the packets counted in `net.packets`.";
     DROPPED = "net.dropped", "Packets dropped", "packets", Neither, always,
-        "The number of packets that were lost in transit, for any reason.";
+        "The number of packets that were lost in transit, for any reason. A broadcast counts for each host \
+         that misses it. Pings and ARP count too, although they are not in `net.packets`.";
     BUSIEST_LINK = "net.busiest_link", "Traffic on the busiest link", "bytes", Neither, has_link,
         "The `link.LINK.bytes` of the link that carried the most for its `bandwidth`. Links without one \
          count only if the others are idle. A run names the link, and the share of its bandwidth that \

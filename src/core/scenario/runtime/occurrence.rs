@@ -255,6 +255,20 @@ impl Occurrence {
         self.broken.is_empty() && self.effects(world).all(is_mild)
     }
 
+    /// Returns the subnet on which the occurrence makes an adapter of `host` dead, deaf or mute.
+    pub fn cut_adapter(&self, host: HostId, world: &World) -> Option<SubnetId> {
+        let unplugged = self.unplugs_from.filter(|_| self.hosts.contains(&host));
+        unplugged.or_else(|| {
+            self.effects(world).find_map(|effect| match *effect {
+                RuleEffect::Impair {
+                    scope: RuleScope::Sent(own, subnet) | RuleScope::Received(own, subnet),
+                    ..
+                } if own == ActorId(host.0) && effect.drops_everything(None) => Some(subnet),
+                _ => None,
+            })
+        })
+    }
+
     fn effects<'a>(&'a self, world: &'a World) -> impl Iterator<Item = &'a RuleEffect> {
         self.rules.iter().map(|&rule| &world.net.rule(rule).0.effect)
     }

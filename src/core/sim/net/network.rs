@@ -147,6 +147,8 @@ pub struct Network {
     sent: u64,
     /// The number of packets lost in transit; see [`Network::disturbance_count`].
     lost: u64,
+    /// The number of drops that no medium counts; see [`Network::packets_dropped`].
+    dropped_off_media: u64,
     /// The lowest host that might have more than one interface. Every lower host has at most one.
     first_multihomed: ActorId,
     started: bool,
@@ -192,6 +194,7 @@ impl Network {
             missed: SortedMap::new(),
             sent: 0,
             lost: 0,
+            dropped_off_media: 0,
             first_multihomed: ActorId(u32::MAX),
             started: false,
             prefetch_history: PrefetchHistory::default(),
@@ -658,7 +661,7 @@ impl Network {
             let between =
                 PacketAttributes::between(self.interfaces[slot.from.0 as usize], listener);
             if let Some(cause) = self.rules.block(&PacketAttributes { port, ..between }, now) {
-                self.packet_events.lost(handle.0, cause, Some(listener.host));
+                self.miss_broadcast(handle, listener.host, cause);
                 return false;
             }
         }
@@ -692,7 +695,7 @@ impl Network {
         let actor = self.subnets[slot.subnet as usize].actor;
         let fate = self.rules.receiver_fate(host, SubnetId(slot.subnet), now);
         if let Some(cause) = fate.dropped {
-            self.packet_events.lost(handle.0, cause, Some(host));
+            self.miss_broadcast(handle, host, cause);
             return false;
         }
         let is_delayed = !fate.extra_delay.is_zero();
@@ -1041,6 +1044,12 @@ impl Network {
         *self.missed.entry(host).or_default() += 1;
     }
 
+    /// Records that a fault keeps the broadcast `handle` from `host`. Other hosts may still receive it.
+    fn miss_broadcast(&mut self, handle: PacketHandle, host: ActorId, cause: DropCause) {
+        self.packet_events.lost(handle.0, cause, Some(host));
+        self.dropped_off_media += 1;
+    }
+
     /// Frees a packet, and counts the drop for the medium that its slot names.
     fn drop_packet(&mut self, index: u32, cause: DropCause) {
         self.mark_lost(PacketHandle(index), cause);
@@ -1225,6 +1234,12 @@ impl Network {
     /// Returns the `sent` counter of [`Network::totals`] in constant time.
     pub fn packets_sent(&self) -> u64 {
         self.sent
+    }
+
+    /// Returns the number of all drops. Beyond those of [`Network::totals`], these are the pings and ARP
+    /// packets that faults have dropped, and a broadcast for each host that a fault has kept it from.
+    pub fn packets_dropped(&self) -> u64 {
+        self.totals().dropped_total() + self.dropped_off_media
     }
 
     /// Compares the running totals with the counters that they sum up.

@@ -296,13 +296,20 @@ impl Rules {
         self.unfinished.splitting_subnets().iter().any(is_active)
     }
 
-    /// Returns `true` if an active rule drops every packet to `port` from `a` to `b`, or from `b`
-    /// to `a`. Rules on links are not considered.
-    pub(super) fn severs(&self, port: Option<u16>, a: Endpoint, b: Endpoint, now: SimTime) -> bool {
+    /// Returns `true` if an active rule drops every packet to `port` on one of `ways`, each of which leads
+    /// from one end to the other of the same two. Rules on links are not considered.
+    pub(super) fn severs(
+        &self,
+        port: Option<u16>,
+        ways: &[(Endpoint, Endpoint)],
+        now: SimTime,
+    ) -> bool {
+        let (a, b) = ways[0];
         self.unfinished.candidates(&PacketAttributes::joining(a, b)).iter().any(|&i| {
-            let effect = self.entries[i as usize].effect_at(now);
-            effect
-                .is_some_and(|effect| effect.drops_everything(port) && effect.applies_between(a, b))
+            self.entries[i as usize].effect_at(now).is_some_and(|effect| {
+                effect.drops_everything(port)
+                    && ways.iter().any(|&(from, to)| effect.applies_from(from, to))
+            })
         })
     }
 
@@ -502,12 +509,15 @@ impl RuleEffect {
     /// Returns `true` if the rule applies to packets from `a` to `b` or from `b` to `a`. A rule on
     /// a link is not considered, because it depends on the route.
     pub fn applies_between(&self, a: Endpoint, b: Endpoint) -> bool {
-        [(a, b), (b, a)].into_iter().any(|(source, (to_subnet, to_host))| {
-            let (source_subnet, _) = source;
-            [source_subnet, to_subnet].map(FrameLocation::Subnet).into_iter().any(|place| {
-                let destination = (Some(to_subnet), Some(to_host));
-                self.applies_to(&PacketAttributes { place, source, destination, port: None })
-            })
+        self.applies_from(a, b) || self.applies_from(b, a)
+    }
+
+    /// Like [`Self::applies_between`], for one direction.
+    fn applies_from(&self, source: Endpoint, (to_subnet, to_host): Endpoint) -> bool {
+        let (source_subnet, _) = source;
+        [source_subnet, to_subnet].map(FrameLocation::Subnet).into_iter().any(|place| {
+            let destination = (Some(to_subnet), Some(to_host));
+            self.applies_to(&PacketAttributes { place, source, destination, port: None })
         })
     }
 
@@ -536,7 +546,7 @@ impl RuleEffect {
 
     /// Returns `true` if the rule drops every packet to which it applies and that is sent to
     /// `port`, or to any port if `port` is `None`.
-    pub(super) fn drops_everything(&self, port: Option<u16>) -> bool {
+    pub fn drops_everything(&self, port: Option<u16>) -> bool {
         match self {
             RuleEffect::Partition { .. } => true,
             RuleEffect::Block(PacketFilter { ports, only_broadcasts, .. }) => {
@@ -673,7 +683,8 @@ mod tests {
             let rule = Rule { name: "cut".into(), begin: SimTime(1), end: SimTime(2), effect };
             rules.add(rule, &RngFactory::new(1));
             for now in [0, 1, 2].map(SimTime) {
-                let splits = pairs().any(|(a, b)| a.0 == b.0 && rules.severs(None, a, b, now));
+                let splits =
+                    pairs().any(|(a, b)| a.0 == b.0 && rules.severs(None, &[(a, b), (b, a)], now));
                 assert_eq!(rules.may_split_a_subnet(now), splits);
                 let severed = rules.severed_links(now);
                 assert_eq!(severed.first().copied(), link.filter(|_| now == SimTime(1)));

@@ -27,7 +27,7 @@ use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap, keyword_of};
 use winstorm_scenario::metrics::Counts;
-use winstorm_scenario::observation::serving::{BootAborted, endpoint, is_silent_change};
+use winstorm_scenario::observation::serving::{BootAborted, Hung, endpoint, is_silent_change};
 use winstorm_scenario::{Detail, PlannedFailover, Recording};
 use winstorm_sim::shared::BusViolation;
 use winstorm_sim::{HostEvent, HostEventKind};
@@ -267,6 +267,10 @@ impl ObservedCluster {
                 let all = (0..self.groups.len() as u16).map(GroupId);
                 self.update_groups(all, event, node, now, run);
             }
+            // Clients may reach the Cluster Group through any member.
+            _ if changes_availability(kind) => {
+                self.update_groups([GroupId(0)], event, node, now, run)
+            }
             _ if is_service_exit(&kind) => {
                 let seen = std::mem::replace(&mut self.changes_seen, site.changes.count());
                 self.update_groups(site.changes.since(seen), event, node, now, run);
@@ -382,6 +386,12 @@ fn concerns_all_groups(event: HostEventKind) -> bool {
         || matches!(event, HostEventKind::Down(_))
         || is_silent_change(&event)
         || event.protocol_event::<BootAborted>().is_some()
+}
+
+/// Returns `true` if a running cluster service may begin or cease to take requests with `event`.
+fn changes_availability(event: HostEventKind) -> bool {
+    matches!(event.protocol_event(), Some(Observed(ClusterObservation::Joined)))
+        || event.protocol_event::<Hung>().is_some()
 }
 
 /// Returns the group or resource that the [`timeline_entry`] of `event` is about, if any.

@@ -12,7 +12,7 @@ use super::sql_server::sql_server;
 use super::storage::own_path;
 use crate::host::access::{Cohort, Path};
 use crate::machines::availability::Primary;
-use crate::machines::config::{QuorumSettings, ResourceConfig, ResourceKind};
+use crate::machines::config::{QuorumKind, QuorumSettings, ResourceConfig, ResourceKind};
 use crate::machines::database::Database;
 use crate::machines::io::{CLUSDB, ResourceState};
 use crate::machines::node::ClusterNode;
@@ -342,6 +342,15 @@ pub(crate) fn has_quorum(node: NodeId, site: &ClusterSite, world: &World) -> boo
     })
 }
 
+/// Returns the nodes that are running, are not hung, and consider themselves members.
+pub(crate) fn nodes_that_are_up(site: &ClusterSite, world: &World) -> impl Iterator<Item = NodeId> {
+    (1u8..).map(NodeId).zip(&site.spec().hosts).filter_map(|(node, &host)| {
+        let host = world.host(host);
+        let service = host.cluster().filter(|clustered| clustered.is_awake())?.service()?;
+        (service.is_member() && host.is_running()).then_some(node)
+    })
+}
+
 /// Returns the owner of a group as its clients see it. That is the node which took the group last, unless it
 /// could do so only by forcing quorum, while a node across a partition has both the group and a real quorum.
 pub(crate) fn rightful_owner(group: GroupId, site: &ClusterSite, world: &World) -> Option<NodeId> {
@@ -458,7 +467,14 @@ fn path_to(
         site.host(node).and_then(|host| world.host(host).cluster()).expect("the group is online");
     let mut addresses = own.addresses_of(group, |id| scope.includes(id, own)).peekable();
     if addresses.peek().is_none() {
-        return access.path(cohort, node, None, world);
+        let direct = access.path(cohort, node, None, world);
+        if direct == Path::Clear || !is_bare_cluster_group(group, node, site, world) {
+            return direct;
+        }
+        // Administrators can connect to any member, which passes their requests on.
+        let unheard = access.sides.unheard.get(&node).copied().unwrap_or_default();
+        let relays = nodes_that_are_up(site, world).filter(|&peer| !unheard.contains(peer));
+        return relays.map(|peer| access.path(cohort, peer, None, world)).fold(direct, Path::max);
     }
     let paths = addresses.map(|(_, interface)| {
         let (subnet, ..) = world.net.interface(interface);
@@ -467,6 +483,20 @@ fn path_to(
     });
     // A client may be using any of the addresses to which it has a route.
     paths.filter(|&path| path != Path::NoRoute).min().unwrap_or(Path::NoRoute)
+}
+
+/// Returns `true` if `group` is the Cluster Group, and has only the quorum disk or the witness on `node`.
+pub(crate) fn is_bare_cluster_group(
+    group: GroupId,
+    node: NodeId,
+    site: &ClusterSite,
+    world: &World,
+) -> bool {
+    let config = &site.spec().config;
+    let decides_quorum =
+        |id| config.quorum == QuorumKind::Disk(id) || config.witness_resource() == Some(id);
+    let own = site.host(node).and_then(|host| service(host, world));
+    group == GroupId(0) && own.is_some_and(|own| own.resources_of(group).all(decides_quorum))
 }
 
 /// Returns a resource of `group` whose service has crashed without the cluster having noticed yet.

@@ -48,7 +48,7 @@ pub(crate) fn common_readings(
     out.under(Heading::NETWORK).extend([
         network::PACKETS.count(&[], traffic.sent as f64),
         network::BYTES.count(&[], traffic.bytes as f64),
-        network::DROPPED.count(&[], traffic.dropped_total() as f64),
+        network::DROPPED.count(&[], view.world.net.packets_dropped() as f64),
     ]);
     add_link_metrics(end, view, &mut out);
     out

@@ -22,7 +22,7 @@ use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::account::Incident;
 use winstorm_scenario::metrics::{
-    Amount, Cause, Explanation, Findings, HarmKind, Note, Origin, Reason, Relief,
+    Amount, Cause, CauseRole, Explanation, Findings, HarmKind, Note, Origin, Reason, Relief,
 };
 use winstorm_scenario::{ConditionEvaluation, EntryRef, PerformsLookups, path_of};
 
@@ -178,8 +178,22 @@ impl Diagnosis<'_> {
         let is_cleared = |name: &String| without.iter().any(|&own| self.plan.label_of(own) == name);
         let is_kept = |cause: &Cause| !cause.fault.as_ref().is_some_and(is_cleared);
         if findings.causes.is_empty() || findings.causes.iter().any(is_kept) {
-            findings.causes.retain(is_kept);
+            // A check that presupposes a fault, as that of a failover does, fails without it too. The fault
+            // has still begun the outage that the other causes describe.
+            let may_presuppose = incident.kind == HarmKind::Failure && blame.needed.is_empty();
+            let began_it = |cause: &Cause| cause.role == Some(CauseRole::Trigger);
+            findings.causes.retain(|cause| is_kept(cause) || may_presuppose && began_it(cause));
             return Ok(());
+        }
+        if let Some(index) = incident.expectation.filter(|_| !blame.needed.is_empty()) {
+            // If the check fails without any fault, it presupposes a cleared one. The run without that one
+            // would then fail for a reason that has nothing to do with the needed faults.
+            let options =
+                RunOptions { without: reruns.begun_by(incident.end()), ..RunOptions::default() };
+            let calm = self.run_plan(self.plan, options)?;
+            if !self.result.is_failure_gone(index, &calm) {
+                return Ok(());
+            }
         }
         let options = RunOptions { without: without.clone(), ..RunOptions::default() };
         let result = self.run_plan(self.plan, options)?;

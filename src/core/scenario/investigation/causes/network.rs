@@ -425,7 +425,9 @@ pub(super) fn degraded(
             Impairment::Delay(_, high) if high >= DELAY_MIN => ("network.delay-fault", "are late"),
             _ => return None,
         };
-        (has_acted && is_on_route(scope)).then(|| Fate::new(code, predicate))
+        // Like a partition, a total loss closes the route even while nothing is sent on it.
+        let is_certain = has_acted || effect.drops_everything(None);
+        (is_certain && is_on_route(scope)).then(|| Fate::new(code, predicate))
     };
     if route.blame_rule(inquiry, impairs) {
         return true;

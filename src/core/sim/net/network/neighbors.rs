@@ -210,6 +210,7 @@ impl Network {
         else {
             for failure in Vec::from_iter(routers.iter().copied().filter_map(failure_of)) {
                 self.outages.count(failure);
+                self.dropped_off_media += 1;
             }
             return Some(false);
         };
@@ -244,7 +245,12 @@ impl Network {
             port: Some((0, is_broadcast)),
             ..PacketAttributes::between(from, to)
         };
-        from.subnet == to.subnet && !self.rules.loses(&packet, now)
+        if from.subnet != to.subnet {
+            return false;
+        }
+        let is_lost = self.rules.loses(&packet, now);
+        self.dropped_off_media += u64::from(is_lost);
+        !is_lost
     }
 
     fn hears_announcement(&mut self, station: Station, holder: InterfaceId, now: SimTime) -> bool {

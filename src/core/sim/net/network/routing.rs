@@ -34,8 +34,19 @@ impl Network {
 
     /// Like [`Network::is_severed`], but considers only packets to `port`, if one is given.
     pub fn is_severed_on(&self, port: Option<u16>, a: Endpoint, b: Endpoint, now: SimTime) -> bool {
+        self.severs(port, &[(a, b), (b, a)], now)
+    }
+
+    /// Like [`Network::is_severed`], but considers only the packets from `from` to `to`.
+    pub fn is_severed_toward(&self, from: Endpoint, to: Endpoint, now: SimTime) -> bool {
+        self.severs(None, &[(from, to)], now)
+    }
+
+    /// Returns `true` if a fault stops all packets to `port` on one of `ways`, which join the same two ends.
+    fn severs(&self, port: Option<u16>, ways: &[(Endpoint, Endpoint)], now: SimTime) -> bool {
+        let (a, b) = ways[0];
         let is_cut = || self.routes.cut_by(a.0.index(), b.0, &self.outages).is_some();
-        if a.0 != b.0 && self.outages.any() && is_cut() || self.rules.severs(port, a, b, now) {
+        if a.0 != b.0 && self.outages.any() && is_cut() || self.rules.severs(port, ways, now) {
             return true;
         }
         // Routers do not notice that a link loses every packet, so another route is of no help.
@@ -45,7 +56,7 @@ impl Network {
             _ => false,
         };
         let is_lost = |from, to| self.route(from, to).into_iter().flatten().any(is_lossy);
-        !links.is_empty() && (is_lost(a.0, b.0) || is_lost(b.0, a.0))
+        !links.is_empty() && ways.iter().any(|(from, to)| is_lost(from.0, to.0))
     }
 
     /// Returns the subnets and links that a packet now passes from the subnet `from` to the subnet `to`,

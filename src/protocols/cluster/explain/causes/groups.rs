@@ -7,7 +7,7 @@
 use super::case::{Case, Reported};
 use super::waits::{IMPAIRED, Part};
 use crate::history::{Holdup, NodeEvent, Outage, OutageCause, Readiness, describe_outage_cause};
-use crate::host::current::service;
+use crate::host::current::{is_bare_cluster_group, service};
 use crate::machines::io::{ClusterObservation, Inaction, MoveReason, ResourceState};
 use crate::machines::wire::{GroupId, NodeId, ResourceId, SHARE_PORT};
 use std::cmp::Reverse;
@@ -423,6 +423,16 @@ impl Case<'_, '_> {
             format!("At {at}, {}.", describe_outage_cause(&outage, self.name(node), &resource));
         match outage.cause {
             OutageCause::RunBegan => self.missing_members(&[]),
+            // The fault that cut the owner off has not begun this outage.
+            OutageCause::CutOff | OutageCause::AlreadyCutOff
+                if self.may_have_lost_relay(&outage) =>
+            {
+                let summary = format!(
+                    "At {at}, clients reach neither {} nor a working member that is in contact with it.",
+                    self.name(node)
+                );
+                self.event(node, "cluster.owner-unreachable", summary)
+            }
             OutageCause::CutOff | OutageCause::AlreadyCutOff => {
                 self.cut_off(node, self.client_in(&outage), at, "");
                 Some(Reported)
@@ -453,6 +463,15 @@ impl Case<'_, '_> {
                 .or_else(|| self.unavailable(node))
                 .or_else(|| self.event(node, "cluster.group-unusable", plain)),
         }
+    }
+
+    /// Returns `true` if clients may have reached the group through another member until `outage` began.
+    fn may_have_lost_relay(&self, outage: &Outage) -> bool {
+        let &Outage { group, node, from, .. } = outage;
+        let host = self.plan.host(node);
+        let mut earlier = self.inquiry.faults().filter(|fault| fault.from < from);
+        is_bare_cluster_group(group, node, self.site, self.world)
+            && earlier.any(|fault| fault.overlaps(from, from) && fault.cut_off.contains(&host))
     }
 
     /// Returns `true` if the resource `id` has not been online anywhere before the time `at`.

@@ -18,7 +18,7 @@ use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 
 /// The event that reports the failure of a network interface.
-pub(super) const INTERFACE_FAILED: u16 = 1127;
+const INTERFACE_FAILED: u16 = 1127;
 
 impl Case<'_, '_> {
     /// Explains why a group is not online, on the node `on` if one is given.
@@ -74,9 +74,10 @@ impl Case<'_, '_> {
             }
         }
         if group_state(group, self.site, self.world) == GroupState::Unreachable(owner)
-            && self.misses_peer_on_one_network(owner, self.now)
+            && (self.site.access.is_reached(group, wanted, self.world)
+                || self.failed_adapter(group, owner, &(self.now..self.now)).is_some())
         {
-            // The outage says what separates the clients from the group, and why the group stays.
+            // The fault is at the owner's end. The outage says what it is, and why the group stays.
             return self.group_offline(group, None);
         }
         let declined_failback = since_taken.rfind(|event| match event.declined() {

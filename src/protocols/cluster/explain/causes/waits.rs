@@ -660,7 +660,7 @@ impl Case<'_, '_> {
                 self.cut_off(node, self.client_in(&part.outage), start, "");
                 self.cut_off(node, self.client_in(&part.outage), last, "");
                 self.failed_takeover(node, part, first);
-                self.left_behind_adapter(part.outage.group, node, &part.period);
+                self.no_failover(part.outage.group, node, &part.period);
                 Some(Reported)
             }
             (Holdup::Impaired(node), _) => {

@@ -14,7 +14,8 @@ use super::recorder::observed;
 use crate::host::admin::{ClusterWorld, ClusteredHost};
 use crate::host::current::{
     self, GroupState, at_owner, crashed_resource, group_serves, group_state, is_service_exit,
-    member_service, name_of, owner_host_of, owner_impediment, resource, serves_on, state_of,
+    member_service, name_of, nodes_that_are_up, owner_host_of, owner_impediment, resource,
+    serves_on, state_of,
 };
 use crate::host::events::ClusterProtocolEvent;
 use crate::host::service::ClusterHost;
@@ -510,15 +511,6 @@ fn contested(site: &ClusterSite, world: &World) -> Option<(GroupId, Vec<HostId>)
         let live = hosts.filter(|&id| is_live(world.host(id)));
         let owners = Vec::from_iter(live);
         (owners.len() > 1).then_some((group, owners))
-    })
-}
-
-/// Returns the nodes that are running, are not hung, and consider themselves members.
-fn nodes_that_are_up(site: &ClusterSite, world: &World) -> impl Iterator<Item = NodeId> {
-    (1u8..).map(NodeId).zip(&site.spec().hosts).filter_map(|(node, &host)| {
-        let host = world.host(host);
-        let service = host.cluster().filter(|clustered| clustered.is_awake())?.service()?;
-        (service.is_member() && host.is_running()).then_some(node)
     })
 }
 

@@ -68,6 +68,16 @@ impl Sides {
                     }
                 }
             }
+            // A heartbeat of a server cluster needs no reply, so each direction can use another network.
+            if !spec.config.is_failover_cluster() {
+                for peer in unheard.iter() {
+                    let passes = |from, to| passes_heartbeats(from, to, adapters, world, now);
+                    if passes(node, peer) && passes(peer, node) {
+                        unheard.remove(peer);
+                        opposite.remove(peer);
+                    }
+                }
+            }
             if !unheard.is_empty() {
                 sides.unheard.insert(node, unheard);
                 sides.opposite.insert(node, opposite);
@@ -90,6 +100,26 @@ impl Sides {
         }
         sides
     }
+}
+
+/// Returns `true` if some network carries heartbeats from the node `from` to the node `to`.
+fn passes_heartbeats(
+    from: NodeId,
+    to: NodeId,
+    adapters: &[Adapter],
+    world: &World,
+    now: SimTime,
+) -> bool {
+    let of = |node| {
+        let own = adapters.iter().filter(move |adapter| adapter.node == node);
+        own.filter(|adapter| adapter.carries_heartbeats && !adapter.is_unplugged(world))
+    };
+    of(from).any(|here| {
+        of(to).any(|there| {
+            here.subnet == there.subnet
+                && !world.net.is_severed_toward(here.endpoint(), there.endpoint(), now)
+        })
+    })
 }
 
 /// Returns whether `node` can keep quorum without the nodes `unheard`, if necessary by winning the witness.

@@ -142,7 +142,7 @@ pub struct Applicant {
     pub account: u32,
 }
 
-/// What a node has found out about a network on which it or the receiver misses heartbeats.
+/// A node's findings about a network on which it or the receiver misses heartbeats.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct InterfaceReport {
     pub network: NetworkId,
