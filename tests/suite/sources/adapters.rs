@@ -169,6 +169,17 @@ fn why_blames_the_fault_that_prevented_a_failover() {
 }
 
 #[test]
+fn why_does_not_blame_a_full_quorum_disk_for_a_lost_arbitration() {
+    let set = [
+        "fault.deaf={ label = 'deaf', at = '10min', partition = ['node-1', 'node-2'] }",
+        "fault.full={ at = '9min', full_disk = 'quorum' }",
+        "expect=[{ always = 'up', from = '5min', nodes_up = { at_least = 2 } }]",
+    ];
+    let why = printed(0, "why", CLUSTER, &set);
+    assert!(why.contains("halted") && !why.contains("because the quorum disk is full"), "{why}");
+}
+
+#[test]
 fn a_cluster_group_without_an_address_is_reached_through_any_member() {
     let is_out = |text: &str, set: &[&str]| {
         let result = run_with(text, &[set, &[CLUSTER_GROUP_ON_NODE_1]].concat());

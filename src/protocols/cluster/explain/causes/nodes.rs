@@ -25,6 +25,7 @@ use winstorm_scenario::{
     CrashedService, HostStopped, HostUnavailable, Port, Suspect, Unreachable, amounts,
 };
 use winstorm_sim::StopKind;
+use winstorm_sim::shared::DiskDefect;
 
 /// The events that report a damaged or missing quorum log or cluster database.
 const DAMAGED_FILES: [u16; 5] = [1015, 1016, 1019, CLUSDB_UNREADABLE, 1148];
@@ -350,8 +351,18 @@ impl Case<'_, '_> {
         if self.plan.config.is_failover_cluster() {
             return self.member_halted(event, why, &halted);
         }
+        // A full disk can still be reserved, and has no say in who is a member.
+        let has_lost_contest = matches!(
+            why,
+            HaltReason::LostQuorum
+                | HaltReason::LostArbitration
+                | HaltReason::LostRegroup
+                | HaltReason::Pruned
+                | HaltReason::Poisoned
+        );
         if let Some(defect) = event.defect
             && why != HaltReason::Evicted
+            && !(defect == DiskDefect::Full && has_lost_contest)
         {
             let summary = format!("{halted}, because the quorum disk {}.", defect.description());
             return self.event(node, "cluster.quorum-disk", summary);
