@@ -66,6 +66,7 @@ const KINDS: &[&str] = &[
     "share request",
     "share response",
     "connection reset",
+    "interface report",
     "epoch",
     "replica log",
     "replica reply",
